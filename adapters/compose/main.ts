@@ -40,6 +40,7 @@ function runCommand(runtime: FullRuntime): Promise<number> {
     },
     clock: runtime.clock,
     crypto: runtime.crypto,
+    compression: runtime.compression,
     processes: runtime.processes,
     checkPlugins: async (entries) => void (await (await import("./command-plugins.ts")).checkPlugins(entries, runtime)),
     discovery: async (plugins) => (await import("./discover.ts")).cliDiscovery(runtime, plugins),

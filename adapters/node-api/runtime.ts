@@ -13,7 +13,7 @@ import type { Datagrams } from "../../core/ports/datagrams.ts";
 import type { FileWatch } from "../../core/ports/file-watch.ts";
 import type { Host } from "../../core/ports/host.ts";
 import type { HttpClient, HttpServer } from "../../core/ports/http.ts";
-import type { Runtime } from "../../core/ports/mod.ts";
+import type { Compression, Runtime } from "../../core/ports/mod.ts";
 import type { ProcessRunner } from "../../core/ports/process-runner.ts";
 import type { Random } from "../../core/ports/random.ts";
 import type { Storage } from "../../core/ports/storage.ts";
@@ -58,6 +58,7 @@ export interface RuntimeOptions {
 
 /** A runtime on a complete operating system. It has every port. */
 export interface FullRuntime extends Runtime {
+  readonly compression: Compression;
   readonly logger: RootLogger;
   readonly logFollow: LogFollow;
   readonly metrics: MetricsReader;

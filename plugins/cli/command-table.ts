@@ -55,6 +55,7 @@ const checks = verbsOf(() => import("./commands/checks.ts"));
 const config = verbsOf(() => import("./commands/config.ts"));
 const connectCa = verbsOf(() => import("./commands/connect-ca.ts"));
 const intention = verbsOf(() => import("./commands/intention.ts"));
+const kvHistory = verbsOf(() => import("./commands/kv-history.ts"));
 const policy = verbsOf(() => import("./commands/acl-policy.ts"));
 const raft = verbsOf(() => import("./commands/operator-raft.ts"));
 const rendezvousToken = verbsOf(() => import("./commands/rendezvous-token.ts"));
@@ -149,13 +150,13 @@ const rows: readonly (readonly [path: string, synopsis: string, does: Entry["doe
   ["keyring", "Manage gossip encryption keys", () => load(import("./commands/keyring.ts"))],
   ["kv", "The key-value store", "group"],
   ["kv delete", "Delete a key or a tree", () => load(import("./commands/kv-delete.ts"))],
-  ["kv diff", "Compare two versions of a key", () => load(import("./commands/kv-diff.ts"))],
+  ["kv diff", "Compare two versions of a key", kvHistory("diff")],
   ["kv export", "Print a tree as JSON", () => load(import("./commands/kv-export.ts"))],
   ["kv get", "Read a value, a tree or names", () => load(import("./commands/kv-get.ts"))],
-  ["kv history", "List the versions of a key", () => load(import("./commands/kv-history.ts"))],
+  ["kv history", "List the versions of a key", kvHistory("history")],
   ["kv import", "Write a tree from JSON", () => load(import("./commands/kv-import.ts"))],
   ["kv put", "Write a value", () => load(import("./commands/kv-put.ts"))],
-  ["kv restore", "Bring an earlier version of a key back", () => load(import("./commands/kv-restore.ts"))],
+  ["kv restore", "Bring an earlier version of a key back", kvHistory("restore")],
   ["leave", "Leave the cluster and stop the agent", () => load(import("./commands/leave.ts"))],
   ["lock", "Run a command while holding a lock", () => load(import("./commands/lock.ts"))],
   ["login", "Exchange credentials for a token", () => load(import("./commands/login.ts"))],

@@ -1,6 +1,6 @@
 /**
- * The definition of a command: its flags, its help and its function. Each command has a file in
- * commands/, which is loaded when the command is called.
+ * The definition of a command: its flags, its help and its function. Its file in commands/ is
+ * loaded when the command is called.
  */
 import { messageOf } from "../../core/types/errors.ts";
 import type { CliContext } from "./context.ts";

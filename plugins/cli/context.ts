@@ -15,6 +15,7 @@ import type { Streams, Tls } from "../../core/ports/streams.ts";
 import type { Logger, LogLevel } from "../../core/ports/telemetry.ts";
 import type { DiscoveryProvider } from "../auto-join/extension.ts";
 import type { FlagOccurrence } from "./flags.ts";
+import type { Compression } from "../../core/ports/mod.ts";
 
 export interface CliContext {
   /** The arguments after the program's name. */
@@ -24,6 +25,7 @@ export interface CliContext {
   readonly streams: Pick<Streams, "connect">;
   readonly clock: Clock;
   readonly crypto: Crypto;
+  readonly compression: Compression;
   /** For commands that start other programs. Without it they fail with an error. */
   readonly processes?: ProcessRunner;
   /** For `consul console`, which fails with an error without it. */

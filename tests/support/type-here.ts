@@ -5,10 +5,10 @@ import type { CliContext } from "../../plugins/cli/context.ts";
 import { FakeHost, type FakeHostOptions } from "./fake-host.ts";
 import type { Finished } from "./program.ts";
 
-const { httpClient, crypto, clock } = createRuntime();
+const { httpClient, crypto, clock, compression } = createRuntime();
 
 export async function typeHere(argv: readonly string[], options: FakeHostOptions): Promise<Finished> {
   const host = new FakeHost(options);
-  const code = await runCommandLine({ argv, host, httpClient, crypto, clock } as unknown as CliContext);
+  const code = await runCommandLine({ argv, host, httpClient, crypto, clock, compression } as unknown as CliContext);
   return { code, signal: null, ...host.written };
 }

@@ -4,6 +4,7 @@ import type { ProcessRunner } from "../../../core/ports/process-runner.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { runCommandLine } from "../../../plugins/cli/command-line.ts";
 import { interrupted, type Process } from "./program.ts";
+import { compression } from "../../shared/compression.ts";
 
 const refuse = (message: string) => () => Promise.reject(new AgentError("not-supported", { message }));
 
@@ -40,7 +41,8 @@ export async function consul(argv: readonly string[], process: Process, processe
   const runAgent = refuse("This page has one agent, which starts when the page is loaded. Try: consul members");
   interrupt.addEventListener("abort", deliver, { signal: kill.signal });
   try {
-    return await Promise.race([killed, runCommandLine({ ...machine, argv, host, httpClient, processes, streams, runAgent })]);
+    const context = { ...machine, argv, host, httpClient, compression, processes, streams, runAgent };
+    return await Promise.race([killed, runCommandLine(context)]);
   } finally {
     kill.abort();
   }

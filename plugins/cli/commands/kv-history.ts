@@ -1,13 +1,14 @@
-/** `consul kv history`: lists or prints the versions of a key, or switches the history. */
+/** `consul kv history`, `kv diff` and `kv restore`: the earlier versions of a key. */
 import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
-import { concat, strictText, utf8 } from "../../../core/types/bytes.ts";
-import { isObject } from "../../../core/types/json.ts";
-import { openApi } from "../api/api.ts";
-import { findVersion, type KvVersion, readVersions } from "../api/kv-history.ts";
+import { concat, equalBytes, strictText, utf8 } from "../../../core/types/bytes.ts";
+import { type ExactJson, isObject } from "../../../core/types/json.ts";
+import { type Api, ApiError, openApi } from "../api/api.ts";
+import { type Call, CommandError, defineCommand, keyArgument, orFail, refuseArguments, say } from "../command.ts";
+import { type KvPair, pairOf, readPairs, writePair } from "../api/kv.ts";
 import { allSharedFlags } from "../client-flags.ts";
-import { type Call, CommandError, defineCommand, keyArgument, orFail, say } from "../command.ts";
 import { table } from "../table.ts";
 import { switchFlag } from "../flags.ts";
+import { createTwoFilesPatch, FILE_HEADERS_ONLY } from "diff";
 
 const flags = {
   all: switchFlag("With -enable or -disable: all keys, instead of a prefix."),
@@ -19,7 +20,7 @@ const flags = {
   ...allSharedFlags,
 } as const;
 
-export const command = defineCommand({
+const history = defineCommand({
   usage: "consul kv history [options] KEY",
   description: `
 Lists the versions of a key that the servers have kept, newest first, also after the key was deleted. The number of a
@@ -74,7 +75,7 @@ async function switchHistory(call: Call<typeof flags>): Promise<number> {
 
 async function listPrefixes(call: Call<typeof flags>): Promise<number> {
   const { context, flags, args } = call;
-  if (args.length > 0) throw new CommandError(`Too many arguments (expected 0, got ${args.length})`);
+  refuseArguments(args);
   const body = await orFail("Error querying Consul agent", (await openApi(call)).getJson(rulesPath));
   const rules = Array.isArray(body) ? body.filter(isObject) : [];
   const rows = rules.map((rule) => [String(rule["Prefix"]) || "(all keys)", rule["Enabled"] === true ? "on" : "off"]);
@@ -103,4 +104,138 @@ function preview(text: string | undefined): string {
   if (text === undefined || text.includes("\0")) return "(binary)";
   const characters = [...text.replace(/[\s\p{C}]+/gu, " ").slice(0, 4 * previewMax)];
   return characters.length > previewMax ? `${characters.slice(0, previewMax - 1).join("")}…` : characters.join("");
+}
+
+const diff = defineCommand({
+  usage: "consul kv diff [options] KEY [FROM [TO]]",
+  description: `
+Prints the difference between two versions of a key as a unified diff. TO is the newest version unless it is given, and
+FROM the one before that. "consul kv history" lists the versions.`,
+  examples: [
+    { purpose: "See the last change", line: "consul kv diff redis/config" },
+    { purpose: "Compare two versions", line: "consul kv diff redis/config 418 502" },
+  ],
+  flags: allSharedFlags,
+  flagsAnywhere: true,
+  async run(call) {
+    const { context, args } = call;
+    if (args.length > 3) throw new CommandError(`Too many arguments (expected at most 3, got ${args.length})`);
+    const versions = await readVersions(await openApi(call), keyArgument(args.slice(0, 1)));
+    const [from = versions[1], to = versions[0]] = args.slice(1).map((wanted) => findVersion(versions, wanted));
+    if (from === undefined) throw new CommandError(`Error! ${to.key} has only one version: ${to.modifyIndex}`);
+    if (from.flags !== to.flags) say(context, `Flags: ${from.flags} -> ${to.flags}`);
+    if (from.session !== to.session) say(context, `Session: ${from.session || "-"} -> ${to.session || "-"}`);
+    if (!equalBytes(from.value, to.value) || from.isDeletion !== to.isDeletion) context.host.stdout(difference(from, to));
+    return 0;
+  },
+});
+
+/** The time for a diff grows with the square of the lines that differ. */
+const differingLinesMax = 5000;
+
+function difference(from: KvVersion, to: KvVersion): string {
+  const [before, after] = [strictText(from.value), strictText(to.value)];
+  const both = `${nameOf(from)} and ${nameOf(to)}`;
+  if (before === undefined || after === undefined || (before + after).includes("\0"))
+    return `The binary values of ${both} differ\n`;
+  // Most values have no line break at their end. That is worth a remark only if just one has it.
+  const ended = (text: string): string => (text === "" || before.endsWith("\n") || after.endsWith("\n") ? text : `${text}\n`);
+  const options = { context: 3, maxEditLength: differingLinesMax, headerOptions: FILE_HEADERS_ONLY };
+  const patch = createTwoFilesPatch(nameOf(from), nameOf(to), ended(before), ended(after), from.time, to.time, options);
+  return patch ?? `${both} differ in more than ${differingLinesMax} lines\n`;
+}
+
+function nameOf({ key, modifyIndex, isDeletion }: KvVersion): string {
+  return `${key}@${modifyIndex}${isDeletion ? " (deleted)" : ""}`;
+}
+
+const restore = defineCommand({
+  usage: "consul kv restore [options] KEY",
+  description: `
+Writes the value and the flags of an earlier version as a new version. Nothing is written if somebody else changes the key
+at the same time. "consul kv history" lists the versions.`,
+  examples: [
+    { purpose: "Go back to a version", line: "consul kv restore redis/config -version 418" },
+    { purpose: "Undo a deletion", line: "consul kv restore redis/config" },
+  ],
+  flags: {
+    version: { kind: "uint", initial: 0n, help: "The version to bring back. For a deleted key, the default is its last value." },
+    ...allSharedFlags,
+  },
+  flagsAnywhere: true,
+  async run(call) {
+    const { context, flags, given, args } = call;
+    const key = keyArgument(args);
+    if (key === "") throw new CommandError("Error! Missing KEY argument");
+    const api = await openApi(call);
+    // This read comes first, so that a change after it fails the write. The history cannot take its
+    // place, because a very large tree is deleted without a trace there.
+    const [current] = await orFail("Error querying Consul agent", readPairs(api, key, {}));
+    const versions = await readVersions(api, key);
+    const [newest] = versions;
+    const lastValue = newest.isDeletion ? versions.find(({ isDeletion }) => !isDeletion) : undefined;
+    const chosen = given.has("version") ? findVersion(versions, String(flags.version)) : lastValue;
+    if (chosen === undefined) throw new CommandError(`Error! Missing -version. "consul kv history ${key}" lists the versions.`);
+    if (chosen.isDeletion) throw new CommandError(`Error! Version ${flags.version} has no value: it deleted ${key}`);
+    const query = { cas: String(current?.modifyIndex ?? 0), flags: String(chosen.flags) };
+    if (!(await orFail("Error! Failed writing data", writePair(api, key, chosen.value, query))))
+      throw new CommandError(`Error! Nothing was written: somebody changed ${key} just now. Look at its history again.`);
+    say(context, `Success! Restored version ${chosen.modifyIndex} of: ${key}`);
+    return 0;
+  },
+});
+
+export const commands = { history, diff, restore };
+
+/** The number of a version is its `modifyIndex`. */
+interface KvVersion extends KvPair {
+  /** In RFC 3339. "" if it is unknown. */
+  readonly time: string;
+  /** "" if it was written without ACLs. */
+  readonly author: string;
+  readonly isDeletion: boolean;
+  /** As the agent sent it. */
+  readonly json: ExactJson;
+}
+
+/** Newest first. */
+type KvVersions = readonly [KvVersion, ...KvVersion[]];
+
+const keepsNone = "Error! This cluster keeps no history of keys. The agent and its servers must be Proconsul.";
+
+const howToEnable = '\nEarlier versions are kept only after "consul kv history -enable PREFIX".';
+
+/** Throws `CommandError` if the key has no versions, or the cluster keeps none. */
+async function readVersions(api: Api, key: string): Promise<KvVersions> {
+  if (key === "") throw new CommandError("Error! Missing KEY argument");
+  const reading = api.getJson(`/v1/kv/${key}`, { history: "" }).catch((error: unknown) => {
+    if (error instanceof ApiError && error.status === 404) return [];
+    throw error instanceof ApiError && error.status === 501 ? new CommandError(keepsNone) : error;
+  });
+  const body = await orFail("Error querying Consul agent", reading);
+  const [newest, ...earlier] = Array.isArray(body) ? body.map(versionOf) : [];
+  if (newest === undefined) throw new CommandError(`Error! No key exists, and no version is kept, at: ${key}${howToEnable}`);
+  return [newest, ...earlier];
+}
+
+function versionOf(json: ExactJson): KvVersion {
+  // Consul ignores the parameter, and answers with the current value.
+  if (!isObject(json) || json["Version"] === undefined) throw new CommandError(keepsNone);
+  return {
+    ...pairOf(json),
+    time: String(json["Time"] ?? ""),
+    author: String(json["Author"] ?? ""),
+    isDeletion: json["Deleted"] === true,
+    json,
+  };
+}
+
+/** Throws a `CommandError` that lists the versions if this one is not among them. */
+function findVersion(versions: KvVersions, wanted: string): KvVersion {
+  const found = versions.find(({ modifyIndex }) => String(modifyIndex) === wanted);
+  if (found !== undefined) return found;
+  const kept = versions.map(({ modifyIndex }) => modifyIndex).join(", ");
+  throw new CommandError(
+    `Error! ${versions[0].key} has no version ${wanted}. These are kept: ${kept}${versions.length === 1 ? howToEnable : ""}`,
+  );
 }

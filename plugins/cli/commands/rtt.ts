@@ -4,9 +4,9 @@ import type { Coordinate } from "../../../core/types/coordinate.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, orFail, say } from "../command.ts";
-import { type ExactJson, isObject } from "../../../core/types/json.ts";
+import type { ExactJson } from "../../../core/types/json.ts";
 import { switchFlag } from "../flags.ts";
-import { fieldsOf, listOf } from "../api/fields.ts";
+import { field, type Fields, fieldsOf, listOf } from "../api/fields.ts";
 
 export const command = defineCommand({
   usage: "consul rtt [options] node1 [node2]",
@@ -46,10 +46,8 @@ from the gossip they exchange anyway. Without node2, the node of the agent that 
 type Pair = readonly [from: Coordinate | undefined, to: Coordinate | undefined];
 
 async function ownName(api: Api, wan: boolean): Promise<string> {
-  const self = await api.getJson("/v1/agent/self");
-  const config = isObject(self) ? self["Config"] : undefined;
-  const text = (name: string): string => String((isObject(config) ? config[name] : undefined) ?? "");
-  return wan ? `${text("NodeName")}.${text("Datacenter")}` : text("NodeName");
+  const config = fieldsOf(await api.getJson("/v1/agent/self"))["Config"];
+  return wan ? `${field(config, "NodeName")}.${field(config, "Datacenter")}` : field(config, "NodeName");
 }
 
 async function lanCoordinates(api: Api, first: string, second: string): Promise<Pair> {
@@ -87,7 +85,7 @@ async function wanCoordinates(api: Api, first: string, second: string): Promise<
   return area === undefined ? [undefined, undefined] : [from.get(area), to.get(area)];
 }
 
-function coordinateOf(entry: { readonly [key: string]: ExactJson }): Coordinate {
+function coordinateOf(entry: Fields): Coordinate {
   const coord = fieldsOf(entry["Coord"]);
   const vec = Array.isArray(coord["Vec"]) ? (coord["Vec"] as readonly ExactJson[]).map(Number) : [];
   const number = (name: string): number => Number(coord[name] ?? 0);

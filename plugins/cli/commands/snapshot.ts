@@ -6,7 +6,7 @@ import { clientAndServerFlags } from "../client-flags.ts";
 import { CommandError, complain, defineCommand, orFail, say } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { isStream } from "../output-path.ts";
-import { type ByteTransform, inPieces, through } from "../../../core/codec/byte-transform.ts";
+import { inPieces } from "../../../core/codec/byte-transform.ts";
 import { checkArchive } from "../../../core/archive/verify.ts";
 import { switchFlag } from "../flags.ts";
 
@@ -148,6 +148,6 @@ async function readSnapshotFile(context: CliContext, file: string): Promise<Byte
 export function verifySnapshot(context: CliContext, file: Bytes): Promise<ArchiveMeta> {
   return checkArchive(
     context.crypto,
-    decompressed(file, (content) => through(new DecompressionStream("gzip") as unknown as ByteTransform, inPieces(content))),
+    decompressed(file, (content) => context.compression.gunzip(inPieces(content))),
   );
 }

@@ -1,6 +1,6 @@
 /** Writes the files of `consul debug` as they arrive. */
 import { tarEnd, tarHeader, tarPadding } from "../../../core/archive/tar.ts";
-import { type ByteTransform, inPieces, through } from "../../../core/codec/byte-transform.ts";
+import { inPieces } from "../../../core/codec/byte-transform.ts";
 import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
 import type { CliContext } from "../context.ts";
 
@@ -22,7 +22,8 @@ export async function writeFolder({ host }: CliContext, folder: string, files: A
 }
 
 /** Writes a .tar.gz, which unpacks into one folder of about the same name. */
-export async function writeArchive({ host, clock }: CliContext, path: string, files: AsyncIterable<DebugFile>): Promise<void> {
+export async function writeArchive(context: CliContext, path: string, files: AsyncIterable<DebugFile>): Promise<void> {
+  const { host, clock, compression } = context;
   const folder = /([\w-][\w.-]{0,59})\.tar\.gz$/.exec(path)?.[1] ?? "consul-debug"; // tar limits names
   async function* tar(): AsyncGenerator<Bytes> {
     for await (const { name, content } of files) {
@@ -33,6 +34,5 @@ export async function writeArchive({ host, clock }: CliContext, path: string, fi
     yield tarEnd;
   }
   await host.createFile(path, emptyBytes, ownerOnly);
-  for await (const piece of through(new CompressionStream("gzip") as unknown as ByteTransform, tar()))
-    await host.appendFile(path, piece);
+  for await (const piece of compression.gzip(tar())) await host.appendFile(path, piece);
 }

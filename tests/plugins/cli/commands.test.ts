@@ -11,6 +11,7 @@
  *     exit 1                      the exit code; 0 if this line is missing
  */
 import { readdirSync, readFileSync } from "node:fs";
+import { compression } from "../../../adapters/shared/compression.ts";
 import { join } from "node:path";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import type { HttpClientRequest } from "../../../core/ports/http.ts";
@@ -113,6 +114,7 @@ async function runCase(each: Case): Promise<void> {
     host,
     httpClient,
     crypto: zeroCrypto,
+    compression,
     clock: {},
     streams: { connect },
     runAgent: fakeAgent(host),
