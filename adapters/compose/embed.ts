@@ -220,7 +220,7 @@ export async function createEmbeddedAgent(preset: Preset, options: CreateAgentOp
 function listedPlugins(preset: Preset, options: CreateAgentOptions): readonly AnyPlugin[] {
   return [
     ...preset.plugins,
-    ...(options.listen === "none" ? [] : [...(preset.socketPlugins ?? []), twoGroupsWarning(options.log !== undefined)]),
+    ...(options.listen === "none" ? [] : [...(preset.socketPlugins ?? []), twoClustersWarning(options.log !== undefined)]),
     ...(options.plugins ?? []).map(asPlugin),
   ];
 }
@@ -347,9 +347,9 @@ function defaults(options: CreateAgentOptions, listen: Listen): Record<string, u
  *
  * The warning goes to standard error if there is no log, because the mistake has no other sign.
  */
-function twoGroupsWarning(hasLog: boolean): Plugin {
+function twoClustersWarning(hasLog: boolean): Plugin {
   return {
-    name: "two-groups",
+    name: "two-clusters",
     setup({ agent, hooks, logger, runtime }) {
       hooks.onNotify("memberJoined", (member) => {
         const { bootstrap, datacenter, nodeName } = agent.config;

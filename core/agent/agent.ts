@@ -203,9 +203,9 @@ export class Agent implements AgentApi {
    * Returns the addresses on which a surface listens: "http", "dns", "serf_lan", "serf_wan",
    * "server".
    */
-  addresses(surface: string): readonly ListenAddress[] {
-    const own = this.cluster.address(surface);
-    return own === undefined ? this.#plugins.addresses(surface) : [own];
+  addresses(listener: string): readonly ListenAddress[] {
+    const own = this.cluster.address(listener);
+    return own === undefined ? this.#plugins.addresses(listener) : [own];
   }
 
   /** Returns what the plugins have registered at a point. */

@@ -34,7 +34,7 @@ export const withoutAcls: AclApi = {
 };
 
 /** Runs `wait`, and cancels it when the request is cancelled or the caller's rights change. */
-export async function whileRightsLast(
+export async function whilePermissionsLast(
   acl: AclApi,
   request: { readonly cancel?: Cancel },
   caller: Caller,

@@ -37,7 +37,7 @@ export interface AgentApi {
    * Returns the addresses on which a surface listens: "http", "https", "dns", "dns_tls",
    * "serf_lan", "serf_wan", "server". Empty if it does not listen.
    */
-  addresses(surface: string): readonly ListenAddress[];
+  addresses(listener: string): readonly ListenAddress[];
   readonly acl: AclApi;
   readonly tokens: AgentTokensApi;
   readonly tls: Pick<AgentTls, "serving">;

@@ -79,7 +79,7 @@ export interface ClusterApi {
 /** The cluster as the agent itself uses it. */
 export interface RoleCluster extends ClusterApi {
   /** The address of a listener: "server", "serf_lan" or "serf_wan". Undefined if there is none. */
-  address(surface: string): ListenAddress | undefined;
+  address(listener: string): ListenAddress | undefined;
   /** Does the same as `join`, but writes nothing to the log. For callers that try often. */
   joinQuietly(addresses: readonly string[], pool: "lan" | "wan"): Promise<number>;
 }

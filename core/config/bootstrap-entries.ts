@@ -28,9 +28,9 @@ export function bootstrapEntriesOf(written: unknown, warnings: string[]): readon
         return [];
       }
       const fields = Object.entries(entry as JsonObject).filter(([key, value]) => {
-        const isLeftOut = kind.endsWith("-defaults") && isLaterKey(key) && !isEmpty(value);
-        if (isLeftOut) warnings.push(`${place}: "${key}" is left out, because it is for Envoy`);
-        return !isLeftOut;
+        const isOmitted = kind.endsWith("-defaults") && isLaterKey(key) && !isEmpty(value);
+        if (isOmitted) warnings.push(`${place}: "${key}" is left out, because it is for Envoy`);
+        return !isOmitted;
       });
       return [parseEntry(Object.fromEntries(fields))];
     } catch (error) {

@@ -106,8 +106,8 @@ function listeners(values: Values, ports: AgentConfig["ports"], warnings: string
   const clients = values.addresses("client_addr");
   if (clients.length === 0)
     warnings.push("client_addr is empty, client services (DNS, HTTP, HTTPS, GRPC) will not be listening for connections");
-  const listen = (surface: "http" | "https" | "dns" | "dns_tls", port: number): AgentConfig["httpAddrs"] => {
-    const own = values.addresses(`addresses.${surface}`);
+  const listen = (listener: "http" | "https" | "dns" | "dns_tls", port: number): AgentConfig["httpAddrs"] => {
+    const own = values.addresses(`addresses.${listener}`);
     return listenAddresses(own.length > 0 ? own : clients, port);
   };
   return {

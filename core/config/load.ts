@@ -28,7 +28,7 @@ import { any, decodeAs, map } from "../go/json-decode.ts";
 import { renamedKeys } from "./schema/keys.ts";
 import { mergeSettings } from "./schema/merge.ts";
 import { type PluginEntry, pluginOfFlag, readPlugins } from "./plugins.ts";
-import { reportLeftOut, warnEnterprise } from "./schema/unsupported.ts";
+import { reportUnsupported, warnEnterprise } from "./schema/unsupported.ts";
 import { validateConfig } from "./validate.ts";
 
 /**
@@ -142,7 +142,7 @@ export async function loadConfig(sources: ConfigSources, host: ConfigHost): Prom
   // A join code brings a data directory.
   const { validateOnly = false, inMemory = validateOnly && Boolean(given.get("join_code")) } = sources;
   await validateConfig(config, { settings: merged, host, warnings, validateOnly, inMemory });
-  reportLeftOut(given, warnings);
+  reportUnsupported(given, warnings);
   // A replica may share its configuration with the voters, and waits for them in any case.
   if (config.readReplica) return { ...config, bootstrapExpect: 0, warnings };
   // Consul treats `bootstrap_expect = 1` as `bootstrap = true`.

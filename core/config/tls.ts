@@ -9,9 +9,9 @@ import type { Values } from "./schema/values.ts";
 
 export interface TlsConfig {
   /** The server port in both directions, and health checks. */
-  readonly rpc: SurfaceTls;
+  readonly rpc: ProtocolTls;
   /** HTTPS, and DNS over TLS. */
-  readonly https: SurfaceTls;
+  readonly https: ProtocolTls;
   /** Connections to servers use TLS. `verifyServerHostname` and `auto_encrypt.tls` imply it. */
   readonly verifyOutgoing: boolean;
   /** Only a certificate for `server.DATACENTER.DOMAIN` is a server's. */
@@ -23,7 +23,7 @@ export interface TlsConfig {
 }
 
 /** Paths are "" if there is no file. */
-export interface SurfaceTls {
+export interface ProtocolTls {
   readonly caFile: string;
   /** A directory. `caFile` wins over it. */
   readonly caPath: string;
@@ -57,8 +57,8 @@ export function tlsOf(values: Values, warnings: string[]): { readonly tls: TlsCo
   const flag = (name: string): boolean => values.flag(`tls.internal_rpc.${name}`, commonFlag(values, name));
   const autoEncrypt = autoEncryptOf(values, warnings);
   const tls = {
-    rpc: surfaceOf(values, "internal_rpc", warnings),
-    https: surfaceOf(values, "https", warnings),
+    rpc: protocolOf(values, "internal_rpc", warnings),
+    https: protocolOf(values, "https", warnings),
     verifyOutgoing: flag("verify_outgoing") || flag("verify_server_hostname") || autoEncrypt.tls,
     verifyServerHostname: flag("verify_server_hostname"),
     isForChecks: values.flag("enable_agent_tls_for_checks"),
@@ -78,20 +78,20 @@ function commonFlag(values: Values, name: string): boolean {
   return values.flag(`tls.defaults.${name}`, values.flag(name));
 }
 
-function surfaceOf(values: Values, surface: "internal_rpc" | "https", warnings: string[]): SurfaceTls {
+function protocolOf(values: Values, protocol: "internal_rpc" | "https", warnings: string[]): ProtocolTls {
   /** The prefix of the most specific section that sets one of these keys. */
   const sectionOf = (...names: readonly string[]): string =>
-    [`tls.${surface}.`, "tls.defaults."].find((section) => names.some((name) => values.text(section + name) !== "")) ?? "";
+    [`tls.${protocol}.`, "tls.defaults."].find((section) => names.some((name) => values.text(section + name) !== "")) ?? "";
   const keyOf = (name: string): string => sectionOf(name) + name;
   // Both come from one section, or a common `ca_file` would win over this section's `ca_path`.
   const trust = sectionOf("ca_file", "ca_path");
-  const flat = values.flag(surface === "https" ? "verify_incoming_https" : "verify_incoming_rpc");
+  const flat = values.flag(protocol === "https" ? "verify_incoming_https" : "verify_incoming_rpc");
   return {
     caFile: values.text(`${trust}ca_file`),
     caPath: values.text(`${trust}ca_path`),
     certFile: values.text(keyOf("cert_file")),
     keyFile: values.text(keyOf("key_file")),
-    verifyIncoming: values.flag(`tls.${surface}.verify_incoming`, flat || commonFlag(values, "verify_incoming")),
+    verifyIncoming: values.flag(`tls.${protocol}.verify_incoming`, flat || commonFlag(values, "verify_incoming")),
     versionMin: versionOf(values, keyOf("tls_min_version"), warnings),
     cipherSuites: cipherSuitesOf(values, keyOf("tls_cipher_suites")),
   };

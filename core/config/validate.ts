@@ -203,15 +203,15 @@ function checkLimits(config: AgentConfig, host: Pick<Host, "fileDescriptorsMax">
  */
 function checkUnique(config: AgentConfig): void {
   const { ports } = config;
-  const surfaces: (readonly [string, ListenAddress])[] = [
+  const advertised: (readonly [string, ListenAddress])[] = [
     ...config.dnsAddrs.map((address) => ["DNS", address] as const),
     ...config.httpAddrs.map((address) => ["HTTP", address] as const),
     ["RPC Advertise", { host: config.advertiseAddr, port: ports.server }],
     ["Serf Advertise LAN", { host: config.advertiseAddr, port: ports.serfLan }],
   ];
-  if (ports.serfWan >= 0) surfaces.push(["Serf Advertise WAN", { host: config.advertiseAddrWan, port: ports.serfWan }]);
+  if (ports.serfWan >= 0) advertised.push(["Serf Advertise WAN", { host: config.advertiseAddrWan, port: ports.serfWan }]);
   const taken = new Map<string, string>();
-  for (const [name, address] of surfaces) {
+  for (const [name, address] of advertised) {
     // Port 0 picks a free port each time, so it never conflicts.
     if ("port" in address && address.port === 0) continue;
     const shown = formatListen(address);

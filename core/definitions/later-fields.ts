@@ -8,7 +8,7 @@
  */
 import type { LaterFields } from "../go/json-decode.ts";
 
-const leftOut = (feature: string): string => `${feature} are not supported by this agent`;
+const unsupported = (feature: string): string => `${feature} are not supported by this agent`;
 const partition = { neutral: "default", refusal: "Partitions are a Consul Enterprise feature" };
 
 /** In every body. There is one namespace and one partition, which are both called "default". */
@@ -20,25 +20,25 @@ export const tenancy: LaterFields = {
 export const laterNode: LaterFields = {
   ...tenancy,
   Locality: { refusal: "Localities are a Consul Enterprise feature" },
-  PeerName: { refusal: leftOut("Cluster peerings") },
+  PeerName: { refusal: unsupported("Cluster peerings") },
 };
 
 /** The service of a prepared query, and its targets for failover. */
 export const laterQueryTarget: LaterFields = {
   ...tenancy,
-  Peer: { refusal: leftOut("Cluster peerings") },
+  Peer: { refusal: unsupported("Cluster peerings") },
   SamenessGroup: { refusal: "Sameness groups are a Consul Enterprise feature" },
 };
 
 export const laterService: LaterFields = {
   ...laterNode,
-  SocketPath: { refusal: leftOut("Services behind Unix sockets") },
+  SocketPath: { refusal: unsupported("Services behind Unix sockets") },
   // Replies of agents have these two fields, and programs copy replies into registrations.
   ContentHash: { informs: true },
   Datacenter: { informs: true },
 };
 
-export const laterCheck: LaterFields = { ...tenancy, PeerName: { refusal: leftOut("Cluster peerings") } };
+export const laterCheck: LaterFields = { ...tenancy, PeerName: { refusal: unsupported("Cluster peerings") } };
 
 export const laterRegistration: LaterFields = {
   ...laterNode,
@@ -49,25 +49,25 @@ export const laterRegistration: LaterFields = {
 export const laterIntention: LaterFields = {
   SourcePartition: partition,
   DestinationPartition: partition,
-  SourcePeer: { refusal: leftOut("Cluster peerings") },
+  SourcePeer: { refusal: unsupported("Cluster peerings") },
   SourceSamenessGroup: { refusal: "Sameness groups are a Consul Enterprise feature" },
-  JWT: { refusal: leftOut("Intentions that demand a JWT") },
+  JWT: { refusal: unsupported("Intentions that demand a JWT") },
 };
 
 export const laterProxy: LaterFields = {
-  AccessLogs: { refusal: leftOut("Access logs of proxies") },
-  EnvoyExtensions: { refusal: leftOut("Extensions of Envoy") },
-  LocalServiceSocketPath: { refusal: leftOut("Services behind Unix sockets") },
-  Mode: { neutral: "direct", refusal: leftOut("Transparent proxies") },
-  MutualTLSMode: { refusal: leftOut("Modes of mutual TLS") },
-  TransparentProxy: { refusal: leftOut("Transparent proxies") },
+  AccessLogs: { refusal: unsupported("Access logs of proxies") },
+  EnvoyExtensions: { refusal: unsupported("Extensions of Envoy") },
+  LocalServiceSocketPath: { refusal: unsupported("Services behind Unix sockets") },
+  Mode: { neutral: "direct", refusal: unsupported("Transparent proxies") },
+  MutualTLSMode: { refusal: unsupported("Modes of mutual TLS") },
+  TransparentProxy: { refusal: unsupported("Transparent proxies") },
 };
 
 export const laterUpstream: LaterFields = {
   CentrallyConfigured: { informs: true },
   DestinationPartition: partition,
-  DestinationPeer: { refusal: leftOut("Cluster peerings") },
-  DestinationPort: { refusal: leftOut("Upstreams with named ports") },
-  LocalBindSocketMode: { refusal: leftOut("Upstreams behind Unix sockets") },
-  LocalBindSocketPath: { refusal: leftOut("Upstreams behind Unix sockets") },
+  DestinationPeer: { refusal: unsupported("Cluster peerings") },
+  DestinationPort: { refusal: unsupported("Upstreams with named ports") },
+  LocalBindSocketMode: { refusal: unsupported("Upstreams behind Unix sockets") },
+  LocalBindSocketPath: { refusal: unsupported("Upstreams behind Unix sockets") },
 };

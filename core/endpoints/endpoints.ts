@@ -79,7 +79,7 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
     ...keyringHandlers(keyring),
   ];
   const handlers = new Map<string, RpcHandler>([
-    ...leftOutHandlers,
+    ...unsupportedHandlers,
     // The store checks the token of a read. A handler in `built` replaces one of the same name.
     ...readHandlers(options, ...builtInReads),
     ...built.map(([method, handler]): NamedHandler => [method, checked(options.acl, needsOf(method), handler)]),
@@ -87,14 +87,14 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
   return { handlers, stop: () => coordinates.stop() };
 }
 
-function leftOut(method: string, instead: string): NamedHandler {
+function unsupported(method: string, instead: string): NamedHandler {
   return [method, refusing(`${method} is not supported by this server: ${instead}`)];
 }
 
 /** Consul's methods that this server refuses. docs/differences.md gives the reasons. */
-export const leftOutHandlers: readonly NamedHandler[] = [
-  leftOut("AutoConfig.InitialConfiguration", "use auto_encrypt or a join code"),
+export const unsupportedHandlers: readonly NamedHandler[] = [
+  unsupported("AutoConfig.InitialConfiguration", "use auto_encrypt or a join code"),
   ...["Apply", "Get", "List", "ListMeshGateways"].map((name) =>
-    leftOut(`FederationState.${name}`, "join the datacenters directly, without mesh gateways"),
+    unsupported(`FederationState.${name}`, "join the datacenters directly, without mesh gateways"),
   ),
 ];

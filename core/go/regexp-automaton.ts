@@ -60,7 +60,7 @@ export class Automaton {
   /** For each instruction, the position of its set in `#sets`. */
   readonly #setAt: readonly number[];
   readonly #anchored: boolean;
-  readonly #tellsWords: boolean;
+  readonly #marksWords: boolean;
   readonly #heldMax: number;
 
   /** The class of each ASCII character, or -1. */
@@ -85,7 +85,7 @@ export class Automaton {
     this.#setAt = program.map((instruction) => (instruction.kind === "set" ? (positions.get(instruction.set) as number) : -1));
     const asserts = (...kinds: readonly Assertion[]): boolean =>
       program.some((instruction) => instruction.kind === "assert" && kinds.includes(instruction.at));
-    this.#tellsWords = asserts("wordEdge", "noWordEdge");
+    this.#marksWords = asserts("wordEdge", "noWordEdge");
     const [first] = program;
     this.#anchored = first?.kind === "assert" && first.at === "textStart";
     this.#heldMax = Math.max(heldMin, heldPerInstruction * program.length);
@@ -167,7 +167,7 @@ export class Automaton {
   /** Returns the class of a character that has none yet. */
   #classify(code: number, budget: Budget | undefined): number {
     budget?.spend(stepsPerPlace * this.#sets.length);
-    const kind = kindOf(code, this.#tellsWords);
+    const kind = kindOf(code, this.#marksWords);
     const inSet = this.#sets.map((set) => code !== endCode && hasCode(set, code));
     const name = `${kind}${inSet.map(Number).join("")}`;
     let characters = this.#classNames.get(name);
@@ -203,10 +203,10 @@ export function holdsBetween(assertion: Assertion, before = endCode, after = end
   return holds(assertion, kindOf(before, true), kindOf(after, true));
 }
 
-function kindOf(code: number, tellsWords: boolean): CharacterKind {
+function kindOf(code: number, marksWords: boolean): CharacterKind {
   if (code === endCode) return none;
   if (code === 10) return newline;
-  return tellsWords && isWord(code) ? word : other;
+  return marksWords && isWord(code) ? word : other;
 }
 
 function holds(assertion: Assertion, before: CharacterKind, after: CharacterKind): boolean {

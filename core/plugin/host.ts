@@ -48,8 +48,8 @@ export class PluginHost {
    * Where an interface such as "http" listens, in the order in which plugins announced the
    * addresses.
    */
-  addresses(surface: string): readonly ListenAddress[] {
-    return this.#addresses.get(surface) ?? [];
+  addresses(listener: string): readonly ListenAddress[] {
+    return this.#addresses.get(listener) ?? [];
   }
 
   extensions<Extension>(point: ExtensionPoint<Extension>): readonly Extension[] {
@@ -104,12 +104,12 @@ export class PluginHost {
       client,
       extend: (point, extension) => this.#extend(point, extension),
       extensions: (point) => this.extensions(point),
-      announce: (surface, address, networks = ["path" in address ? "unix" : "tcp"]) => {
+      announce: (listener, address, networks = ["path" in address ? "unix" : "tcp"]) => {
         const shown = "path" in address ? address.path : formatAddress(address);
         for (const network of networks)
-          logger.log("info", `Started ${surface.toUpperCase()} server`, { address: shown, network });
-        const known = this.#addresses.get(surface);
-        if (known === undefined) this.#addresses.set(surface, [address]);
+          logger.log("info", `Started ${listener.toUpperCase()} server`, { address: shown, network });
+        const known = this.#addresses.get(listener);
+        if (known === undefined) this.#addresses.set(listener, [address]);
         else known.push(address);
       },
     });

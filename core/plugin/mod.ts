@@ -35,7 +35,7 @@ export type { AgentConfig } from "../config/config.ts";
 // Callers and their permissions.
 export type { Caller } from "../acl/acl.ts";
 export type { Authorizer, Permission } from "../acl/authorizer.ts";
-export { type AclApi, type AgentTokensApi, whileRightsLast } from "../api/acl.ts";
+export { type AclApi, type AgentTokensApi, whilePermissionsLast } from "../api/acl.ts";
 
 // Queries, commands and records of the catalog.
 export type { Change, ChangeKind, ChangeSelection } from "../catalog/model/changes.ts";

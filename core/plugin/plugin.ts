@@ -90,7 +90,7 @@ export interface PluginContext<Config> {
    * handle that `createAgent` returns shows the address too.
    */
   announce(
-    surface: string,
+    listener: string,
     address: { readonly host: string; readonly port: number } | { readonly path: string },
     networks?: readonly string[],
   ): void;

@@ -256,9 +256,9 @@ class Server implements RpcServer {
   }
 
   /** Closes the connection and returns undefined if the handshake fails. */
-  async #secure(stream: ByteStream, rest: ByteStream, surface: "rpc" | "unverified"): Promise<SecureStream | undefined> {
+  async #secure(stream: ByteStream, rest: ByteStream, protocol: "rpc" | "unverified"): Promise<SecureStream | undefined> {
     try {
-      const handshake = this.#options.acceptor?.secure(rest, surface);
+      const handshake = this.#options.acceptor?.secure(rest, protocol);
       if (handshake !== undefined) return await handshake;
       this.#refuse(stream, "TLS connection attempted, server not configured for TLS");
     } catch (error) {

@@ -13,7 +13,7 @@ export interface TlsAcceptor {
    * Runs the server's side of a handshake, in bounded time. The surface "unverified" needs no
    * certificate. Returns undefined if this server has none itself.
    */
-  secure(stream: ByteStream, surface: "rpc" | "unverified"): Promise<SecureStream> | undefined;
+  secure(stream: ByteStream, protocol: "rpc" | "unverified"): Promise<SecureStream> | undefined;
   /** The reason why a connection is not served, or undefined. */
   refusal(entrant: AcceptedConnection): string | undefined;
   /** Calls `changed` whenever `refusal` may answer differently. */

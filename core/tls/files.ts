@@ -2,7 +2,7 @@
 import { splitCertificates } from "../codec/pem.ts";
 import { filesBelow } from "../config/ca-path.ts";
 import type { AgentConfig } from "../config/config.ts";
-import type { SurfaceTls, TlsConfig } from "../config/tls.ts";
+import type { ProtocolTls, TlsConfig } from "../config/tls.ts";
 import { refuse } from "../config/schema/values.ts";
 import type { Host, Runtime, Tls } from "../ports/mod.ts";
 import type { TlsSide } from "../ports/streams.ts";
@@ -20,7 +20,7 @@ export interface Identity extends Certificate {
   readonly keyPem: string;
 }
 
-export interface SurfaceFiles {
+export interface ProtocolFiles {
   readonly authorities: readonly Certificate[];
   readonly identity: Identity | undefined;
 }
@@ -28,11 +28,11 @@ export interface SurfaceFiles {
 /** A configuration with the content of its files. */
 export interface Loaded {
   readonly config: TlsConfig;
-  readonly rpc: SurfaceFiles;
-  readonly https: SurfaceFiles;
+  readonly rpc: ProtocolFiles;
+  readonly https: ProtocolFiles;
 }
 
-export const noFiles: SurfaceFiles = { authorities: [], identity: undefined };
+export const noFiles: ProtocolFiles = { authorities: [], identity: undefined };
 
 /** The settings that decide where an agent shows its certificates. */
 type Uses = Pick<AgentConfig, "server" | "autoEncrypt" | "httpsAddrs" | "dnsTlsAddrs">;
@@ -44,16 +44,16 @@ export async function loadFiles(runtime: Runtime, config: TlsConfig, agent: Uses
   const isAutoEncrypted = agent.autoEncrypt.tls;
   // An agent that demands certificates is taken to be among agents that demand its own.
   const dialing: readonly TlsSide[] = config.rpc.verifyIncoming || config.https.verifyIncoming ? ["client"] : [];
-  const rpc = await loadSurface(runtime, config.rpc, agent.server ? ["server", ...dialing] : dialing);
+  const rpc = await loadProtocol(runtime, config.rpc, agent.server ? ["server", ...dialing] : dialing);
   const isServing = agent.httpsAddrs.length + agent.dnsTlsAddrs.length > 0;
-  const loaded = { config, rpc, https: await loadSurface(runtime, config.https, isServing ? ["server"] : []) };
+  const loaded = { config, rpc, https: await loadProtocol(runtime, config.https, isServing ? ["server"] : []) };
   if (config.verifyOutgoing && loaded.rpc.authorities.length === 0)
     throw refuse("VerifyOutgoing set, and no CA certificate provided! Set ca_file or ca_path");
-  for (const surface of ["rpc", "https"] as const) {
-    if (!config[surface].verifyIncoming) continue;
-    if (loaded[surface].authorities.length === 0)
+  for (const protocol of ["rpc", "https"] as const) {
+    if (!config[protocol].verifyIncoming) continue;
+    if (loaded[protocol].authorities.length === 0)
       throw refuse("VerifyIncoming set but no CA certificates were provided. Set ca_file or ca_path");
-    if (loaded[surface].identity === undefined && !isAutoEncrypted)
+    if (loaded[protocol].identity === undefined && !isAutoEncrypted)
       throw refuse("VerifyIncoming requires either a Cert and Key pair in the configuration file, or auto_encrypt be enabled");
   }
   return loaded;
@@ -61,14 +61,14 @@ export async function loadFiles(runtime: Runtime, config: TlsConfig, agent: Uses
 
 /** Throws `config-invalid` if an expired certificate would replace one that peers still accept. */
 export function requireNotExpired(next: Loaded, current: Loaded, now: EpochMillis): void {
-  for (const surface of ["rpc", "https"] as const) {
-    const [before, after] = [current[surface].identity, next[surface].identity];
+  for (const protocol of ["rpc", "https"] as const) {
+    const [before, after] = [current[protocol].identity, next[protocol].identity];
     if (before !== undefined && after !== undefined && before.expiresAt > now && after.expiresAt <= now)
-      throw refuse(`A certificate in ${next.config[surface].certFile} has expired, and the one in use has not. Make a new one`);
+      throw refuse(`A certificate in ${next.config[protocol].certFile} has expired, and the one in use has not. Make a new one`);
   }
 }
 
-export function pathsOf({ caFile, caPath, certFile, keyFile }: SurfaceTls): readonly string[] {
+export function pathsOf({ caFile, caPath, certFile, keyFile }: ProtocolTls): readonly string[] {
   return [caFile || caPath, certFile, keyFile].filter((path) => path !== "");
 }
 
@@ -79,7 +79,7 @@ export function identityOf(tls: Tls, pair: { readonly certificatePem: string; re
   return { pem: pair.certificatePem, keyPem: pair.keyPem, expiresAt: Math.min(...chain.map((link) => link.expiresAt)) };
 }
 
-async function loadSurface({ name, host, tls }: Runtime, config: SurfaceTls, sides: readonly TlsSide[]): Promise<SurfaceFiles> {
+async function loadProtocol({ name, host, tls }: Runtime, config: ProtocolTls, sides: readonly TlsSide[]): Promise<ProtocolFiles> {
   if (pathsOf(config).length === 0) return noFiles;
   if (host === undefined || tls === undefined)
     throw refuse(`The runtime "${name}" has no TLS of its own: remove the certificates from the configuration`);

@@ -1,5 +1,5 @@
 /** Decides which certificate is shown to whom, and which are accepted. A policy never changes. */
-import type { SurfaceTls } from "../config/tls.ts";
+import type { ProtocolTls } from "../config/tls.ts";
 import { parseSpiffe } from "../connect/spiffe.ts";
 import type { PeerCertificate, TlsOptions } from "../ports/streams.ts";
 import type { Certificate, Identity, Loaded } from "./files.ts";
@@ -22,11 +22,11 @@ export interface Policy {
   /** For connections to servers. Its CAs alone vouch for servers. */
   readonly dialing: TlsOptions & { readonly caPem: readonly string[] };
   readonly verifyServerHostname: boolean;
-  readonly serving: Readonly<Record<TlsSurface, TlsOptions>>;
+  readonly serving: Readonly<Record<TlsProtocol, TlsOptions>>;
 }
 
 /** "unverified" is for agents that call the server port before they have a certificate. */
-export type TlsSurface = "rpc" | "unverified" | "https" | "dns";
+export type TlsProtocol = "rpc" | "unverified" | "https" | "dns";
 
 export function policyOf({ loaded, adopted, callerRoots }: PolicySources): Policy {
   const { config } = loaded;
@@ -84,7 +84,7 @@ export function meshRefusal(peer: PeerCertificate, manualRoots: readonly string[
   return "refused a caller whose certificate from the CA of Connect names no agent";
 }
 
-function showing({ versionMin, cipherSuites }: SurfaceTls, identity: Identity | undefined): TlsOptions {
+function showing({ versionMin, cipherSuites }: ProtocolTls, identity: Identity | undefined): TlsOptions {
   return {
     versionMin,
     cipherSuites,

@@ -18,7 +18,7 @@ import { AgentError, assert, messageOf } from "../types/errors.ts";
 import { sameData } from "../types/same.ts";
 import { Expiry } from "./expiry.ts";
 import { identityOf, type Loaded, loadFiles, noFiles, pathsOf, requireNotExpired } from "./files.ts";
-import { meshRefusal, type Policy, policyOf, type PolicySources, refusalOf, type TlsSurface } from "./policy.ts";
+import { meshRefusal, type Policy, policyOf, type PolicySources, refusalOf, type TlsProtocol } from "./policy.ts";
 
 /** The servers that connections lead to. */
 interface Purpose {
@@ -104,8 +104,8 @@ export class AgentTls {
   }
 
   /** The options for a listener's next handshake. */
-  serving(surface: TlsSurface): TlsOptions {
-    return this.#policy.serving[surface];
+  serving(protocol: TlsProtocol): TlsOptions {
+    return this.#policy.serving[protocol];
   }
 
   /** Empty unless `enable_agent_tls_for_checks` is set. */
@@ -130,8 +130,8 @@ export class AgentTls {
   acceptor(): TlsAcceptor {
     const serverName = this.#serverName(this.#config.datacenter);
     return {
-      secure: (stream, surface) => {
-        const options = { ...this.serving(surface), timeout: this.#config.limits.rpcHandshakeTimeout };
+      secure: (stream, protocol) => {
+        const options = { ...this.serving(protocol), timeout: this.#config.limits.rpcHandshakeTimeout };
         return options.certificatePem === undefined ? undefined : this.#port.wrap(stream, "server", options);
       },
       refusal: ({ protocol, peer }) => refusalOf(this.#policy, peer, protocol === firstByte.ownRaft ? serverName : undefined),

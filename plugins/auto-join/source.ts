@@ -28,9 +28,9 @@ export function openSource(entry: string, added: readonly DiscoveryProvider[], c
     return { provider, options: checkedOptions(provider, given, context.runtime.host) };
   });
   const usable = loaded.catch(() => undefined); // `find` reports the error
-  const told = (error: unknown): string =>
+  const describe = (error: unknown): string =>
     `provider=${name}: ${oneLine(hideSecrets(textOf(error), given, keys), errorLengthMax)}`;
-  const warn = (problem: unknown): void => context.logger.log("warn", told(problem));
+  const warn = (problem: unknown): void => context.logger.log("warn", describe(problem));
   return {
     async find(cancel) {
       try {
@@ -41,7 +41,7 @@ export function openSource(entry: string, added: readonly DiscoveryProvider[], c
           warn,
         );
       } catch (cause) {
-        throw new AgentError("rejected", { message: told(cause) });
+        throw new AgentError("rejected", { message: describe(cause) });
       }
     },
     async watch(changed, cancel) {

@@ -25,7 +25,7 @@ import {
   Turns,
   utf8,
   waitOf,
-  whileRightsLast,
+  whilePermissionsLast,
   type WriteOptions,
 } from "../../core/plugin/mod.ts";
 import { leafNames, refusal } from "./ca/names.ts";
@@ -95,7 +95,7 @@ export class LeafCertificates {
       if (left <= 0 || leaf !== known || leaf.index > (blocking?.minIndex ?? 0))
         return { leaf, isHit: leaf === known, age: Math.max(0, clock.wall() - signedAt) };
       const wait = Math.max(1, Math.min(left, glance, renewAt - clock.wall()));
-      await whileRightsLast(acl, where, caller, async (cancel) => {
+      await whilePermissionsLast(acl, where, caller, async (cancel) => {
         await cache
           .read<"caRoots">({ kind: "caRoots" }, asked, { minIndex: meta.index, wait, cancel })
           .catch((error: unknown) => {

@@ -78,21 +78,21 @@ class HttpService implements Lifecycle {
     throw new AgentError("not-supported", { message: `${redact(request.target)} streams its answer` });
   }
 
-  async #listen(surface: "http" | "https", at: ListenAddress, app: HttpApp, handle: HttpApp["handle"]): Promise<void> {
+  async #listen(scheme: "http" | "https", at: ListenAddress, app: HttpApp, handle: HttpApp["handle"]): Promise<void> {
     const { agent, runtime } = this.#context;
     const server = runtime.httpServer as HttpServer;
     const tls = () => ({ ...agent.tls.serving("https"), timeout: agent.config.limits.httpsHandshakeTimeout });
     const listener = await server.serve({
       at,
-      ...(surface === "https" && { tls }),
+      ...(scheme === "https" && { tls }),
       socketAccess: agent.config.unixSockets,
       fetch: (request, from) => app.fetch(request as Request, from, handle),
       // `direct` sees every request from a socket first, and none from inside the process.
-      direct: (request) => refuseForeignPage(agent.config, request, surface) ?? handle(request),
+      direct: (request) => refuseForeignPage(agent.config, request, scheme) ?? handle(request),
       limits: { headerBytesMax, connectionsPerClientMax: () => connectionsMax(agent.config.limits.httpMaxConnsPerClient) },
     });
     this.#listeners.push(listener);
-    this.#context.announce(surface, listener.local);
+    this.#context.announce(scheme, listener.local);
   }
 }
 

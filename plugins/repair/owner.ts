@@ -74,8 +74,8 @@ function refusalOf(config: AgentConfig, repair: Repair): string | undefined {
   if (foldedKey(node) !== foldedKey(config.nodeName)) return `the request is meant for ${goQuote(node)}`;
   if (config.disableRemoteRepair) return "disable_remote_repair is set, so only its own HTTP API can do this";
   if (isBlocked(config, path)) return `its block_endpoints cover ${path}`;
-  const stranger = (via.length > 0 ? via : ["an unknown address"]).find((address) => !mayWrite(config, method, address));
-  return stranger === undefined ? undefined : `its allow_write_http_from does not include ${stranger}`;
+  const forbidden = (via.length > 0 ? via : ["an unknown address"]).find((address) => !mayWrite(config, method, address));
+  return forbidden === undefined ? undefined : `its allow_write_http_from does not include ${forbidden}`;
 }
 
 function refused({ agent }: Owner, reason: string): AgentError {

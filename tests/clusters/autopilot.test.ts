@@ -5,7 +5,7 @@
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { Group, readJson, type Server } from "../support/group.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 
 interface Health {
   readonly Healthy: boolean;

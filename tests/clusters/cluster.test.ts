@@ -5,7 +5,7 @@
 import { after, before } from "node:test";
 import { answered, Group, portsFor, read, readJson, type Server, until, write } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { type Ports, type Response, type RunningAgent, request } from "../support/program.ts";
 
 const nobody = "00000000-0000-0000-0000-000000000000";

@@ -5,13 +5,13 @@
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { ownGround } from "../support/own-ground.ts";
-import { insist } from "../support/patience.ts";
+import { ownPortRange } from "../support/port-range.ts";
+import { insist } from "../support/wait-limit.ts";
 import { needsDig, RunningAgent, temporaryFolder } from "../support/program.ts";
 
 const folder = temporaryFolder();
 /** 127.N.63.x belongs to this process, so that two runs do not meet. */
-const network = `${(await ownGround()).network}.63`;
+const network = `${(await ownPortRange()).network}.63`;
 /**
  * Gossip is as quick as within one datacenter, because the tests check whether it works, not how
  * long it waits.

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { portsFor, read } from "../support/group.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { type Ports, request, RunningAgent, temporaryFolder } from "../support/program.ts";
 
 const folder = temporaryFolder();

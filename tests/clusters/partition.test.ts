@@ -8,7 +8,7 @@ import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { read } from "../support/group.ts";
 import { Network } from "../support/network.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { needsDig, type Response, run, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 

@@ -7,7 +7,7 @@ import { below } from "../../core/ports/random.ts";
 import { Group, type Server } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { Load, seededRandom } from "../support/load.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 
 const rounds = Number(process.env["CLUSTER_ROUNDS"] ?? 3);
 const between = 150;

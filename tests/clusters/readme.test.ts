@@ -9,12 +9,12 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { ownGround } from "../support/own-ground.ts";
-import { insist } from "../support/patience.ts";
+import { ownPortRange } from "../support/port-range.ts";
+import { insist } from "../support/wait-limit.ts";
 import { missingProgram, needsDig, RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
 
 const readme = readFileSync(join(root, "README.md"), "utf8");
-const { network } = await ownGround();
+const { network } = await ownPortRange();
 
 /** The listing that contains `text`, with its continued lines joined. */
 function listing(text: string): string {

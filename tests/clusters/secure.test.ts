@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { needsDig, type RunningAgent, temporaryFolder } from "../support/program.ts";
 import { secureCluster } from "../support/secure-cluster.ts";
 

@@ -7,13 +7,13 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { ownGround } from "../support/own-ground.ts";
+import { ownPortRange } from "../support/port-range.ts";
 import { needsDig, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 
 const folder = temporaryFolder();
 /** 127.N.x.y belongs to this process, so that two runs do not meet. */
-const { network } = await ownGround();
+const { network } = await ownPortRange();
 const running = /Consul agent running!/;
 
 interface Check {

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import { Group, type Server } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { consulPath, RunningAgent, root, temporaryFolder } from "../support/program.ts";
 
 /** The last commit in which ACLs, Connect, prepared queries and join codes were not plugins. */

@@ -3,7 +3,7 @@ import { after, before } from "node:test";
 import type { Page } from "playwright-core";
 import { type ConsoleCommand, startConsole } from "../support/console-command.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { findPeer } from "../support/peer.ts";
 import { RunningAgent } from "../support/program.ts";
 import { accessible, closeBrowser, needsChromium, sees, visit } from "./support/browser.ts";

@@ -1,7 +1,7 @@
 /** Links that a user follows from elsewhere: into another datacenter, or out of a tutorial. */
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { RunningAgent } from "../support/program.ts";
 import { closeBrowser, needsChromium, sees, visit } from "./support/browser.ts";
 import { button } from "./support/hands.ts";

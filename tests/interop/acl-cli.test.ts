@@ -3,7 +3,7 @@ import { generateKeyPairSync } from "node:crypto";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { findPeer } from "../support/peer.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { RunningAgent, run } from "../support/program.ts";
 import { typeHere } from "../support/type-here.ts";
 

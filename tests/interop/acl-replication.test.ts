@@ -1,6 +1,6 @@
 /** A secondary datacenter of one make copies the ACLs of a primary one of the other. */
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath } from "../support/program.ts";
 import { answer, startFederated } from "./federated.ts";

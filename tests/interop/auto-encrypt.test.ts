@@ -2,7 +2,7 @@
 import { certificates } from "../../adapters/shared/certificates.ts";
 import { autoEncryptConfigs } from "../support/auto-encrypt.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { ownGround } from "../support/own-ground.ts";
+import { ownPortRange } from "../support/port-range.ts";
 import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { findPeer } from "./peers.ts";
 
@@ -16,7 +16,7 @@ describe("auto_encrypt", { skip: "missing" in peer && peer.missing }, () => {
   ] as const)
     it(title, async () => {
       const configs = await autoEncryptConfigs();
-      const { network } = await ownGround();
+      const { network } = await ownPortRange();
       const start = (command: string, host: number, config: object, mode: string) => {
         const args = [mode, `-config-file=${configs.file(`${host}.json`, JSON.stringify(config))}`];
         return RunningAgent.start({ command, args, address: `${network}.${subnet}.${host}`, ready: /Synced node info/ });

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { assert, describe, it } from "../support/harness.ts";
-import { ownGround } from "../support/own-ground.ts";
-import { insist } from "../support/patience.ts";
+import { ownPortRange } from "../support/port-range.ts";
+import { insist } from "../support/wait-limit.ts";
 import { needsDig, type Response, run, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import { findPeer } from "./peers.ts";
@@ -18,7 +18,7 @@ const consul = "path" in found ? found.path : "";
 const skip = "missing" in found ? found.missing : false;
 if (skip !== false) console.log(`SKIPPED: ${skip}`);
 
-const network = `${(await ownGround()).network}.7`;
+const network = `${(await ownPortRange()).network}.7`;
 
 interface Check {
   readonly CheckID: string;

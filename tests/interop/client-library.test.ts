@@ -4,7 +4,7 @@ import { createClient } from "../../adapters/client/client.ts";
 import { caseNames, runCase, suiteConfig } from "../adapters/client/suite.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { patience } from "../support/patience.ts";
+import { waitLimit } from "../support/wait-limit.ts";
 import { eventually, findPeer, type Peer, runPeer, startPeer } from "./peers.ts";
 
 const found = findPeer("consul");
@@ -29,7 +29,7 @@ describe("proconsul/client against the real Consul", { skip: "missing" in found 
     const command = (timeout: string) =>
       runPeer(path, ["lock", `-http-addr=${address}`, `-timeout=${timeout}`, "job", "echo held"]);
     const work = () => assert.rejects(command("10ms"), /timeout during lock acquisition/);
-    await createClient({ address, timeout: patience }).lock("job/.lock", work, { ttl: 60_000 });
-    assert.equal(await command(`${patience}ms`), "held\n");
+    await createClient({ address, timeout: waitLimit }).lock("job/.lock", work, { ttl: 60_000 });
+    assert.equal(await command(`${waitLimit}ms`), "held\n");
   });
 });

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { managementSecret } from "../support/acl.ts";
 import { sampleEntries } from "../support/config-entries.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, type RunningAgent, temporaryFolder } from "../support/program.ts";
 import { answer, startFederated } from "./federated.ts";

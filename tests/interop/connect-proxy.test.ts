@@ -2,7 +2,7 @@
 import { createClient, connect, serve } from "../../adapters/mesh/mesh.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { startMesh } from "../support/mesh.ts";
-import { patience } from "../support/patience.ts";
+import { waitLimit } from "../support/wait-limit.ts";
 import { consulPath, freePorts, RunningAgent } from "../support/program.ts";
 import { eventually, findPeer, startPeer } from "./peers.ts";
 
@@ -11,7 +11,7 @@ const real = "path" in found ? found.path : "";
 
 /** connect ═► Consul's proxy "a" ═► our proxy "b" ═► Consul's proxy "c" ═► serve */
 async function callThroughAll(address: string): Promise<void> {
-  const consul = { address, timeout: patience };
+  const consul = { address, timeout: waitLimit };
   await using _end = await serve("end", (_request, caller) => Response.json(caller), { consul, address: "127.0.0.1" });
   const ports = await freePorts(6);
   const hop = (program: string, name: string, next: string) => {

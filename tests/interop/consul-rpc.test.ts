@@ -7,13 +7,13 @@ import { RpcClient } from "../../core/rpc/client.ts";
 import { createRpcServer, type RpcHandler } from "../../core/rpc/server.ts";
 import { text } from "../../core/types/bytes.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { ownGround } from "../support/own-ground.ts";
+import { ownPortRange } from "../support/port-range.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { eventually, findPeer, type Peer, startPeer } from "./peers.ts";
 import { ownPool, realPorts, statusOf } from "./ports.ts";
 
 /** A loopback network that belongs to this process. */
-const { network } = await ownGround();
+const { network } = await ownPortRange();
 
 const found = findPeer("consul");
 const consul = "path" in found ? found.path : "";

@@ -13,7 +13,7 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, RunningAgent, root, temporaryFolder } from "../support/program.ts";
 import { Likeness, maskPorts } from "./differential/likeness.ts";

@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { assert, it } from "../support/harness.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
 

@@ -1,6 +1,6 @@
 /** Agents of either make in datacenters with ACLs, of which dc1 is the primary one. */
 import { managementSecret } from "../support/acl.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { RunningAgent } from "../support/program.ts";
 
 const hcl = `primary_datacenter = "dc1" ports { grpc = -1 } connect { enabled = false } disable_update_check = true

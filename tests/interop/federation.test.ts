@@ -6,14 +6,14 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { assert, describe, it } from "../support/harness.ts";
-import { ownGround } from "../support/own-ground.ts";
-import { insist, patience } from "../support/patience.ts";
+import { ownPortRange } from "../support/port-range.ts";
+import { insist, waitLimit } from "../support/wait-limit.ts";
 import { needsDig, type Response, run, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import { eventually, findPeer } from "./peers.ts";
 
 /** A loopback network that belongs to this process. */
-const { network } = await ownGround();
+const { network } = await ownPortRange();
 
 const found = findPeer("consul");
 const consul = "path" in found ? found.path : "";
@@ -158,7 +158,7 @@ describe("a datacenter of ours and one of real Consul servers", { skip }, () => 
       const waiting = agent.request("GET", `/v1/kv/wake?dc=${to.name}&index=${first.headers["x-consul-index"]}&wait=10m`);
       await to.agent.request("PUT", "/v1/kv/wake", "2");
       assert.equal(JSON.parse((await waiting).body)[0].Value, "Mg==");
-      assert.ok(performance.now() - began < patience);
+      assert.ok(performance.now() - began < waitLimit);
     }
   });
 

@@ -8,7 +8,7 @@
 import { execFileSync } from "node:child_process";
 import { delimiter, dirname, join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
-import { patience } from "../support/patience.ts";
+import { waitLimit } from "../support/wait-limit.ts";
 import { findGoTests, findPeer } from "../support/peer.ts";
 import { consulPath, type Finished, missingProgram, root, run, temporaryFolder } from "../support/program.ts";
 import { missingNamespaces } from "../support/throwaway-system.ts";
@@ -27,7 +27,7 @@ const consul = process.env["GO_AGAINST"] === "real" ? findPeer("consul") : { pat
  */
 function runAlone(tests: string, name: string, agent: string): Promise<Finished> {
   const apart = ["--net", "--pid", "--mount-proc", "--kill-child", "sh", "-c", 'ip link set lo up && "$@"; exit', "sh"];
-  return run("unshare", [...apart, tests, "-test.v", `-test.timeout=${patience}ms`, `-test.run=^${name}$`], {
+  return run("unshare", [...apart, tests, "-test.v", `-test.timeout=${waitLimit}ms`, `-test.run=^${name}$`], {
     cwd: dirname(tests),
     env: {
       PATH: join(root, "tests/interop/go-path") + delimiter + process.env["PATH"],

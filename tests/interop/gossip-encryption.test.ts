@@ -10,7 +10,7 @@ import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { consulPath, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 import { eventually, findPeer } from "./peers.ts";
 

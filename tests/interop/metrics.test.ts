@@ -18,8 +18,8 @@ import { AgentError } from "../../core/types/errors.ts";
 import type { RpcClient } from "../../core/rpc/client.ts";
 import { CountedMetrics } from "../support/counted.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { ownGround } from "../support/own-ground.ts";
-import { patience } from "../support/patience.ts";
+import { ownPortRange } from "../support/port-range.ts";
+import { waitLimit } from "../support/wait-limit.ts";
 import { needsDig, root, run, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { findPeer } from "./peers.ts";
 import { realPorts } from "./ports.ts";
@@ -58,7 +58,7 @@ const serverId = /[0-9a-f]{8}-[0-9a-f-]{27}/;
 const line = (kind: string, name: string, labels: readonly string[]): string =>
   `${kind} ${name.replace(serverId, "ID")} ${[...labels].sort().join(",")}`.trimEnd();
 
-const network = `${(await ownGround()).network}.13`;
+const network = `${(await ownPortRange()).network}.13`;
 
 /** Four agents of one program, and every name that they have shown. */
 class Group {
@@ -251,7 +251,7 @@ describe("the numbers of three servers and a client", { skip }, () => {
     // the end.
     const isComplete = (group: Group): boolean => roles.every((role) => group.missing(role).length === 0);
     const use = async (group: Group): Promise<void> => {
-      for (const deadline = Date.now() + patience; !isComplete(group) && Date.now() < deadline; await pause(3000))
+      for (const deadline = Date.now() + waitLimit; !isComplete(group) && Date.now() < deadline; await pause(3000))
         await group.use();
     };
     await Promise.all([use(real), use(ours)]);

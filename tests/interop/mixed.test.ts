@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { consulPath, needsDig, run, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import { findPeer } from "./peers.ts";

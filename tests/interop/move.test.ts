@@ -6,7 +6,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { ownGround } from "../support/own-ground.ts";
+import { ownPortRange } from "../support/port-range.ts";
 import { needsDig, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import { findPeer } from "./peers.ts";
@@ -16,7 +16,7 @@ const consul = "path" in found ? found.path : "";
 const skip = "missing" in found ? found.missing : false;
 if (skip !== false) console.log(`SKIPPED: ${skip}`);
 
-const network = `${(await ownGround()).network}.11`;
+const network = `${(await ownPortRange()).network}.11`;
 
 interface Instance {
   readonly Node: { readonly Node: string };

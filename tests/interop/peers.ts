@@ -6,7 +6,7 @@ import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { promisify } from "node:util";
 import { messageOf } from "../../core/types/errors.ts";
 import { freePorts } from "../support/free-ports.ts";
-import { insist, patience } from "../support/patience.ts";
+import { insist, waitLimit } from "../support/wait-limit.ts";
 
 export { findPeer } from "../support/peer.ts";
 
@@ -52,7 +52,7 @@ export function startPeer(path: string, args: readonly string[]): Peer {
  * from this process.
  */
 export async function runPeer(path: string, args: readonly string[]): Promise<string> {
-  const { stdout } = await promisify(execFile)(path, [...args], { encoding: "utf8", timeout: patience });
+  const { stdout } = await promisify(execFile)(path, [...args], { encoding: "utf8", timeout: waitLimit });
   return stdout;
 }
 

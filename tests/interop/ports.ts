@@ -8,7 +8,7 @@ import { Shortages } from "../../adapters/node-api/shortage.ts";
 import { createStreams } from "../../adapters/node-api/streams.ts";
 import { createRandom, seedOf } from "../../adapters/shared/random.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
-import { patience } from "../support/patience.ts";
+import { waitLimit } from "../support/wait-limit.ts";
 import { freePort } from "./peers.ts";
 import { createPool, type Pool, type PoolEvent, type PoolOptions } from "../../core/serf/pool.ts";
 
@@ -60,7 +60,7 @@ export async function ownPool(host: string, options: Partial<PoolOptions> = {}):
     // A query ends when all members have answered. Its long timeout of a minute is for a machine
     // that is paused.
     serf: { leavePropagateDelay: 500, queryTimeoutMult: 600 },
-    timing: { streamTimeout: patience },
+    timing: { streamTimeout: waitLimit },
     onEvent: (event) => events.push(event),
     ...options,
   });

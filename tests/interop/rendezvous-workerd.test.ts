@@ -4,13 +4,13 @@ import { join } from "node:path";
 import { rendezvousSuite, type Subject, suiteOptions } from "../plugins/auto-join/rendezvous-suite.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { consulPath, root, run } from "../support/program.ts";
 import { startWorkerd, workerFolder } from "../support/workerd.ts";
 
 /** Takes the time and the client from headers, and shows its inside. */
 const suiteWorker = `import { createRendezvous, durableObjectStorage } from "proconsul/rendezvous";
-export class MeetingPoint {
+export class RendezvousObject {
   audit = [];
   now = 0;
   constructor(state) {
@@ -24,12 +24,12 @@ export class MeetingPoint {
     return (await this.opened).fetch(request, request.headers.get("from"));
   }
 }
-export default { fetch: (request, env) => env.MEETING_POINT.getByName("main").fetch(request) };`;
+export default { fetch: (request, env) => env.RENDEZVOUS.getByName("main").fetch(request) };`;
 
 function folderWith(worker: string): string {
   return workerFolder({
     modules: { worker, "proconsul/rendezvous": readFileSync(join(root, "dist/rendezvous.mjs"), "utf8") },
-    object: { name: "MEETING_POINT", class_name: "MeetingPoint" },
+    object: { name: "RENDEZVOUS", class_name: "RendezvousObject" },
     variables: { ADMIN_TOKEN: suiteOptions.adminToken },
     // An eviction on a starved machine would lose the suite's audit lines.
     preventEviction: true,

@@ -14,7 +14,7 @@ import { FakeHost } from "../support/fake-host.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
 import { testConfig } from "../core/endpoints/rpc-pair.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { ownGround } from "../support/own-ground.ts";
+import { ownPortRange } from "../support/port-range.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { eventually, findPeer, startPeer } from "./peers.ts";
 import { realPorts } from "./ports.ts";
@@ -23,7 +23,7 @@ import { leaderCall, peersCall } from "../../core/endpoints/status.ts";
 import { datacentersCall } from "../../core/endpoints/catalog.ts";
 
 /** A loopback network that belongs to this process. */
-const { network } = await ownGround();
+const { network } = await ownPortRange();
 
 const found = findPeer("consul");
 const consul = "path" in found ? found.path : "";

@@ -13,15 +13,15 @@ import { createRpcServer } from "../../core/rpc/server.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { catalogOnly, catalogStore, cluster, testConfig } from "../core/endpoints/rpc-pair.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { ownGround } from "../support/own-ground.ts";
-import { insist, patience } from "../support/patience.ts";
+import { ownPortRange } from "../support/port-range.ts";
+import { insist, waitLimit } from "../support/wait-limit.ts";
 import { checkFields, registration } from "../support/registration.ts";
 import { eventually, findPeer, freePort, type Peer, startPeer } from "./peers.ts";
 import { ownPool, realPorts } from "./ports.ts";
 import { withoutAcls } from "../../core/api/acl.ts";
 
 /** A loopback network that belongs to this process. */
-const { network } = await ownGround();
+const { network } = await ownPortRange();
 const here = ({ source }: RegExp): RegExp => new RegExp(source.replaceAll("NET", network));
 
 const found = findPeer("consul");
@@ -111,7 +111,7 @@ async function setUp(net: string): Promise<Setup> {
     newLeader: () => pool.userEvent("consul:new-leader", utf8("ours"), false),
     run: async (...args) => {
       const env = { ...process.env, CONSUL_HTTP_ADDR: http };
-      return (await promisify(execFile)(consul, [...args], { encoding: "utf8", timeout: patience, env })).stdout;
+      return (await promisify(execFile)(consul, [...args], { encoding: "utf8", timeout: waitLimit, env })).stdout;
     },
     get: (path) => fetch(http + path),
     put: (path, body) =>

@@ -16,14 +16,14 @@ import { type Bytes, concat, fromBase64, toBase64 } from "../../core/types/bytes
 import { finish } from "../../core/types/steps.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { ownGround } from "../support/own-ground.ts";
-import { patience } from "../support/patience.ts";
+import { ownPortRange } from "../support/port-range.ts";
+import { waitLimit } from "../support/wait-limit.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { eventually, findPeer, freePort, type Peer, runPeer, startPeer } from "./peers.ts";
 import { ownPool, statusOf } from "./ports.ts";
 
 /** A loopback network that belongs to this process. */
-const { network } = await ownGround();
+const { network } = await ownPortRange();
 
 const found = findPeer("serf");
 const serf = "path" in found ? found.path : "";
@@ -173,7 +173,7 @@ describe("our pool with real serf agents and encryption", { skip }, () => {
             packPacket([encodeMessage(ping(sequence, port))], { checksum: true, compress: true, sealer: sealerOf(old) }),
         ];
         for (const [at, pack] of packers.entries()) {
-          const opened = await ask(host, to, (port) => pack(70 + at, port), patience);
+          const opened = await ask(host, to, (port) => pack(70 + at, port), waitLimit);
           const [ack] = opened?.messages ?? [];
           assert.deepEqual([ack?.kind, (ack as Ack | undefined)?.sequence], ["ack", 70 + at], `${name} ${opened?.problems}`);
         }

@@ -6,12 +6,12 @@ import { NodeFileStore } from "../../adapters/node-api/files.ts";
 import { Keyring } from "../../core/swim/keyring.ts";
 import { fromBase64, text, utf8 } from "../../core/types/bytes.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { ownGround } from "../support/own-ground.ts";
+import { ownPortRange } from "../support/port-range.ts";
 import { eventually, findPeer, freePort, type Peer, runPeer, startPeer } from "./peers.ts";
 import { ownPool, statusOf } from "./ports.ts";
 
 /** A loopback network that belongs to this process. */
-const { network } = await ownGround();
+const { network } = await ownPortRange();
 
 const found = findPeer("serf");
 const serf = "path" in found ? found.path : "";

@@ -13,7 +13,7 @@ import { RpcClient } from "../../core/rpc/client.ts";
 import { aclConfig, managementSecret } from "../support/acl.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { patience } from "../support/patience.ts";
+import { waitLimit } from "../support/wait-limit.ts";
 import { temporaryFolder } from "../support/program.ts";
 
 const runtime = createRuntime({});
@@ -181,7 +181,7 @@ class Server {
   rpc(method: string, args: unknown): Promise<string | undefined> {
     const address = { host: "127.0.0.1", port: Number(this.agent.cluster.members("lan")[0]!.tags["port"]) };
     const whole = { ...(args as object), Datacenter: "dc1", Token: managementSecret };
-    return this.#rpc.call(address, method, whole, { timeout: patience }).then(() => undefined, String);
+    return this.#rpc.call(address, method, whole, { timeout: waitLimit }).then(() => undefined, String);
   }
 
   /** The valid requests, and then one for each field and extreme value. */

@@ -6,7 +6,7 @@ import { concat, text, utf8 } from "../../core/types/bytes.ts";
 import { eventually, type Peer, startPeer } from "../interop/peers.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { believedCallers, believedServers, dial, listen, startMesh, type TestMesh } from "../support/mesh.ts";
-import { patience } from "../support/patience.ts";
+import { waitLimit } from "../support/wait-limit.ts";
 import { consulPath, freePorts, run } from "../support/program.ts";
 
 const [dbPublic, webPublic, toDb, toVault, added] = (await freePorts(5)) as [number, number, number, number, number];
@@ -36,7 +36,7 @@ describe("consul connect proxy", () => {
   const words = (line: string) => ["connect", "proxy", `-http-addr=${mesh.agent.url}`, ...line.split(" ")];
   const said = (proxy: Peer, line: string) => eventually(line, () => proxy.output().includes(line), proxy.output);
   const registerWeb = (...upstreams: [string, number][]) => {
-    const Config = { connect_timeout_ms: patience };
+    const Config = { connect_timeout_ms: waitLimit };
     const Upstreams = upstreams.map(([DestinationName, LocalBindPort]) => ({ DestinationName, LocalBindPort, Config }));
     const SidecarService = { Address: "127.0.0.1", Port: webPublic, Proxy: { Upstreams } };
     return mesh.put("/v1/agent/service/register", { Name: "web", Port: 1, Connect: { SidecarService } });

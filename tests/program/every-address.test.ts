@@ -5,7 +5,7 @@
 import { networkInterfaces } from "node:os";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { digPatience, needsDig, run, RunningAgent } from "../support/program.ts";
+import { digTimeouts, needsDig, run, RunningAgent } from "../support/program.ts";
 
 describe("an agent at all addresses", needsDig, () => {
   let agent: RunningAgent;
@@ -19,7 +19,7 @@ describe("an agent at all addresses", needsDig, () => {
   // All of 127.0.0.0/8 belongs to a machine, although only one address is listed.
   for (const address of new Set([...listed, ...(process.platform === "linux" ? ["127.0.0.5", "127.1.2.3"] : [])]))
     it(`answers a question at ${address} from there`, async () => {
-      const asked = await run("dig", [`@${address}`, "-p", `${agent.ports.dns}`, ...digPatience, "+short", "n1.node.consul"]);
+      const asked = await run("dig", [`@${address}`, "-p", `${agent.ports.dns}`, ...digTimeouts, "+short", "n1.node.consul"]);
       assert.equal(asked.stdout, "127.0.0.1\n");
     });
 });

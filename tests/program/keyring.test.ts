@@ -5,7 +5,7 @@
 import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { consulPath, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 
 const old = "tbLJg26ZJyJ9pK3qhc9jig==";

@@ -5,7 +5,7 @@
 import { connect, type Socket } from "node:net";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { RunningAgent, temporaryFolder } from "../support/program.ts";
 
 /**

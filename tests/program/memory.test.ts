@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
 import { RunningAgent, temporaryFolder } from "../support/program.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 
 const writesMax = 1000;
 const check = (node: number, id: number) => ({ CheckID: `c${id}`, Name: "c", Output: `${node} ${id} ✓`.padEnd(3900, "x") });

@@ -1,7 +1,7 @@
 /** The metrics of a running agent, as an operator's tools read them. */
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { RunningAgent } from "../support/program.ts";
 
 interface Shown {

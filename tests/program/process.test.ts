@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { NotifySocket } from "../support/notify-socket.ts";
-import { insist } from "../support/patience.ts";
-import { ownGround } from "../support/own-ground.ts";
+import { insist } from "../support/wait-limit.ts";
+import { ownPortRange } from "../support/port-range.ts";
 import { assertIgnored, plantIn } from "../support/planted-folder.ts";
 import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
 
@@ -92,7 +92,7 @@ describe("an agent under a service manager", () => {
 
   it("is not ready before it has joined the others that its configuration names", async () => {
     const manager = new NotifySocket(`@${temporaryFolder()}`);
-    const { network } = await ownGround();
+    const { network } = await ownPortRange();
     const first = await RunningAgent.start({ address: `${network}.0.1`, args: ["-dev", "-node=first"] });
     const second = await RunningAgent.start({
       address: `${network}.0.2`,

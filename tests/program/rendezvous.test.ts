@@ -5,7 +5,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { consulPath, freePorts, request, root, run, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { startRendezvous } from "../support/rendezvous-host.ts";
 import { until } from "../support/until.ts";

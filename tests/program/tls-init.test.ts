@@ -2,13 +2,13 @@
 import { cpSync, readdirSync, statSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
-import { ownGround } from "../support/own-ground.ts";
+import { ownPortRange } from "../support/port-range.ts";
 import { consulPath, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 
 describe("consul tls init", () => {
   it("makes the files of a cluster that only holders of a certificate can use", async () => {
     const cwd = temporaryFolder();
-    const { network } = await ownGround();
+    const { network } = await ownPortRange();
     const [first, second, third] = [`${network}.0.1`, `${network}.0.2`, `${network}.0.3`];
     const consul = (line: string, env = {}) => run(consulPath, line.split(" "), { cwd, env });
     const init = `tls init -no-acl -config-dir . s1=${first} s2=${second}`;

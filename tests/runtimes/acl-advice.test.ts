@@ -6,7 +6,7 @@ import { anonymous } from "../../core/acl/acl.ts";
 import { aclConfig, managementSecret } from "../support/acl.ts";
 import { createAgent, createCluster } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { typeHere } from "../support/type-here.ts";
 
 async function send(agent: AgentHandle, token: string, request: string, body?: object) {

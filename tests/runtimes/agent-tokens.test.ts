@@ -10,7 +10,7 @@ import { testAuthority } from "../support/certificates.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { joinCodesAt } from "../support/join-codes.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { tlsFiles } from "../support/tls-files.ts";
 
 const runtime = createNodeApiRuntime({ name: "node" }, { logSink: () => {} });

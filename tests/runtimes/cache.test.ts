@@ -5,7 +5,7 @@ import { aclApi } from "../support/acl-api.ts";
 import { aclConfig, managementSecret } from "../support/acl.ts";
 import { createCluster } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { registration, serviceFields } from "../support/registration.ts";
 
 const health = "health/service/web?cached";

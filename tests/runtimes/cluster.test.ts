@@ -4,7 +4,7 @@ import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import type { Plugin } from "../../core/plugin/plugin.ts";
 import { createAgent, createCluster } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 
 const becomes = (ask: () => Promise<unknown>, wanted: unknown) => insist(ask, (got) => got === wanted);
 const put = (agent: AgentHandle, body: string) =>

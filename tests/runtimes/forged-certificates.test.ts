@@ -7,7 +7,7 @@ import { createTls } from "../../adapters/node-api/tls.ts";
 import { testAuthority } from "../support/certificates.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { forgeriesOf, poseAsServer } from "../support/impostor.ts";
-import { patience } from "../support/patience.ts";
+import { waitLimit } from "../support/wait-limit.ts";
 
 const { clock, streams } = createNodeApiRuntime({ name: "node" }, { logSink: () => {} });
 const authority = await testAuthority();
@@ -25,8 +25,8 @@ describe("a client of TLS", () => {
         const listener = await streams.listen({ host: "127.0.0.1", port: 0 }, (far) => {
           poseAsServer(far, disguise).catch((error: Error) => far.abort(error));
         });
-        const near = await streams.connect(listener.local, { timeout: patience });
-        const options = { caPem, verifyPeer: true, serverName: "server.dc1.consul", timeout: patience };
+        const near = await streams.connect(listener.local, { timeout: waitLimit });
+        const options = { caPem, verifyPeer: true, serverName: "server.dc1.consul", timeout: waitLimit };
         const secure = await tls.wrap(near, "client", options).catch(() => undefined);
         if (secure !== undefined) believed.push(who);
         secure?.abort(new Error("done"));

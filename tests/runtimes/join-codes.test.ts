@@ -16,7 +16,7 @@ import { createAgent } from "../support/embedded.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { joinCodesAt } from "../support/join-codes.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 
 const gossipKey = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
 const first = { node_name: "first", datacenter: "east", encrypt: gossipKey, bootstrap: true };

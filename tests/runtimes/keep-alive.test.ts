@@ -9,7 +9,7 @@ import { createHttpServer } from "../../adapters/node-api/http-server.ts";
 import { Shortages } from "../../adapters/node-api/shortage.ts";
 import { createStreams } from "../../adapters/node-api/streams.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { silent } from "../support/raft-driver.ts";
 
 /** In /proc/net/tcp, for a connection that is only kept alive. */

@@ -12,7 +12,7 @@ import { createAgent } from "../support/embedded.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { believedCallers, believedServers, dial, startMesh, type TestMesh } from "../support/mesh.ts";
-import { insist, patience } from "../support/patience.ts";
+import { insist, waitLimit } from "../support/wait-limit.ts";
 import { connectOf } from "../support/connect.ts";
 
 describe("connect and serve", () => {
@@ -110,7 +110,7 @@ describe("connect and serve", () => {
     const names = leafNames({ trustDomain: "gone.consul", datacenter: "dc1", service: "web" });
     const fields = { ...names, notBefore: 0, notAfter: Date.now() + 3_600_000, usages: ["clientAuth"] } as const;
     const certificatePem = await certificates.issue(authority, publicKey, fields);
-    const options = { certificatePem, keyPem, caPem: [authority.cert], verifyPeer: true, timeout: patience };
+    const options = { certificatePem, keyPem, caPem: [authority.cert], verifyPeer: true, timeout: waitLimit };
     const stream = await createTls(createClock()).wrap(await dial(server.port), "client", options);
     stream.write(utf8("GET / HTTP/1.1\r\nHost: a\r\n\r\n"));
     const head = await readResponseHead(new ByteReader(stream));

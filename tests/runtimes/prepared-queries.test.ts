@@ -1,6 +1,6 @@
 /** Prepared queries beyond the comparison with Consul: ACLs, order, limits and long answers. */
 import { shortRowsMax } from "../../core/types/work-limits.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { after, before } from "node:test";
 import { aclConfig, managementSecret, tokenWith } from "../support/acl.ts";
 import { createCluster } from "../support/embedded.ts";

@@ -10,7 +10,7 @@ import type { JsonObject } from "../../core/types/json.ts";
 import { aclConfig, managementSecret, tokenWith } from "../support/acl.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { repairApi } from "../../core/plugin/mod.ts";
 
 const agents: AgentHandle[] = [];

@@ -23,11 +23,11 @@ import { testAuthority } from "../support/certificates.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { joinCodesAt } from "../support/join-codes.ts";
-import { insist, patience } from "../support/patience.ts";
+import { insist, waitLimit } from "../support/wait-limit.ts";
 import { tlsFiles, verifyAll } from "../support/tls-files.ts";
 
 const runtime = createNodeApiRuntime({ name: "node" }, { logSink: () => {} });
-const limits = { clock: runtime.clock, timeout: patience };
+const limits = { clock: runtime.clock, timeout: waitLimit };
 /** `mesh` stands for the CA of auto_encrypt. */
 const [ours, foreign, mesh] = [await testAuthority(), await testAuthority(), await testAuthority()];
 // The library needs what the CAs above have loaded.
@@ -84,7 +84,7 @@ const succeeds = (work: Promise<unknown>): Promise<boolean> =>
   );
 
 function showing(own?: Credential): TlsOptions {
-  return { caPem: [ours.ca], verifyPeer: true, timeout: patience, ...(own && { certificatePem: own.cert, keyPem: own.key }) };
+  return { caPem: [ours.ca], verifyPeer: true, timeout: waitLimit, ...(own && { certificatePem: own.cert, keyPem: own.key }) };
 }
 
 function https(agent: AgentHandle, path: string, tls = showing(), body?: Uint8Array) {

@@ -20,7 +20,7 @@ const seeds = Number(process.env["AGENT_SEEDS"] ?? 8);
  * answered before it had read its data. In seed 33, the others once believed forever that a server
  * was leaving.
  */
-const foundingSeeds = Number(process.env["FOUNDING_SEEDS"] ?? 60);
+const bootstrapSeeds = Number(process.env["BOOTSTRAP_SEEDS"] ?? 60);
 
 describe("a simulated server", () => {
   it("keeps every acknowledged key through power failures", async () => {
@@ -132,7 +132,7 @@ describe("three simulated servers under faults", () => {
 /**
  * Starts three servers, or five of which three are expected, within half a minute. Their machines
  * are slow, cut off or crash. After these faults, there must soon be one group, the same for all
- * servers, and no other may have been bootstrapped. founding-swarm.ts tests the bootstrap alone
+ * servers, and no other may have been bootstrapped. bootstrap-swarm.ts tests the bootstrap alone
  * under worse faults.
  */
 async function founding(seed: number): Promise<void> {
@@ -204,6 +204,6 @@ async function founding(seed: number): Promise<void> {
 
 describe("three simulated servers that have no data yet", () => {
   it("become one group soon after the last was started and all reach one another", async () => {
-    for (let seed = 1; seed <= foundingSeeds; seed++) await founding(seed);
+    for (let seed = 1; seed <= bootstrapSeeds; seed++) await founding(seed);
   });
 });

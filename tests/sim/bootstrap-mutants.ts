@@ -1,5 +1,5 @@
 /**
- * Errors planted in the bootstrap of a cluster (founding-swarm.ts). mutants.ts explains their
+ * Errors planted in the bootstrap of a cluster (bootstrap-swarm.ts). mutants.ts explains their
  * purpose.
  */
 import type { huntFounding } from "./bootstrap-swarm.ts";

@@ -6,8 +6,8 @@ import { bootstrapMutations, loadFoundingMutant } from "./bootstrap-mutants.ts";
 import { directory, found, seeds } from "./mutation-table.ts";
 
 /** A seed takes less time than one of a whole group, and the errors show more rarely. */
-const foundingSeeds = seeds * 3;
+const bootstrapSeeds = seeds * 3;
 
-found("an error planted in the bootstrap is found", bootstrapMutations, foundingSeeds, async (mutation) =>
-  (await loadFoundingMutant(mutation, directory))(foundingSeeds),
+found("an error planted in the bootstrap is found", bootstrapMutations, bootstrapSeeds, async (mutation) =>
+  (await loadFoundingMutant(mutation, directory))(bootstrapSeeds),
 );

@@ -1,11 +1,11 @@
 /**
- * Bootstrapping a cluster under all kinds of faults. founding-swarm.ts lists them, and the rules.
+ * Bootstrapping a cluster under all kinds of faults. bootstrap-swarm.ts lists them, and the rules.
  */
 import { assert, describe, it } from "../support/harness.ts";
 import { runFounding } from "./bootstrap-swarm.ts";
 
 /** The number of seeds. Each takes about 20 ms. */
-const seeds = Number(process.env["FOUNDING_SEEDS"] ?? 200);
+const seeds = Number(process.env["BOOTSTRAP_SEEDS"] ?? 200);
 
 describe("servers that bootstrap a cluster while they are cut off, crash, are paused and are more than expected", () => {
   it("found one for each server, and each gets into one", async () => {

@@ -9,7 +9,7 @@ import {
   placing,
   plainSwim,
   poolOf,
-  telling,
+  broadcasting,
   variants,
   withStallSensor,
   wronging,
@@ -30,7 +30,7 @@ describe("a pool of hundreds", () => {
 
   it("hears an event within a second and a half, also when every fourth packet is lost", () => {
     for (const lossPerMille of [0, 250]) {
-      const { all, missed } = telling({ seed: 1, members: 120, lossPerMille });
+      const { all, missed } = broadcasting({ seed: 1, members: 120, lossPerMille });
       assert.ok(missed === 0 && (all ?? Infinity) < 1500, `${lossPerMille}: ${all}, ${missed} missed`);
     }
   });

@@ -1,6 +1,6 @@
 /**
  * Three whole agents without data, whose disks and network are always slow. They must find a leader
- * nevertheless. Some seeds of founding-swarm.ts test the bootstrap alone in this way, together with
+ * nevertheless. Some seeds of bootstrap-swarm.ts test the bootstrap alone in this way, together with
  * other faults.
  */
 import type { SimHost } from "../../adapters/sim/host.ts";

@@ -4,9 +4,9 @@
  */
 import { createSocket } from "node:dgram";
 import { createServer } from "node:net";
-import { claimGround, type OwnGround, ownGround } from "./own-ground.ts";
+import { claimPortRange, type PortRange, ownPortRange } from "./port-range.ts";
 
-let ground: OwnGround | undefined;
+let ground: PortRange | undefined;
 let nextPort = 0;
 
 /**
@@ -17,7 +17,7 @@ export async function freePorts(count: number): Promise<number[]> {
   const found: number[] = [];
   while (found.length < count) {
     if (ground === undefined || nextPort === ground.portEnd) {
-      const next = ground === undefined ? await ownGround() : await claimGround();
+      const next = ground === undefined ? await ownPortRange() : await claimPortRange();
       // Another call may have claimed it meanwhile.
       if (next !== ground) nextPort = next.portFirst;
       ground = next;

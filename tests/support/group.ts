@@ -14,7 +14,7 @@
  */
 import { join } from "node:path";
 import { assert } from "./harness.ts";
-import { insist, patience } from "./patience.ts";
+import { insist, waitLimit } from "./wait-limit.ts";
 import { freePorts, type Ports, type Response, RunningAgent, request, temporaryFolder } from "./program.ts";
 
 /**
@@ -30,7 +30,7 @@ const looksMax = 20;
 export async function patiently<Value>(promise: Promise<Value>, tell: () => string): Promise<Value> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error(tell())), patience);
+    timer = setTimeout(() => reject(new Error(tell())), waitLimit);
   });
   try {
     return await Promise.race([promise, late]);

@@ -29,8 +29,8 @@ const settings: AgentConfig["autopilot"] = {
   upgradeVersionTag: "",
 };
 
-export function leaderDuties({ clock, catalog, write, members = () => [], announceLeader = () => {} }: Surroundings): {
-  readonly duties: Leader;
+export function createLeader({ clock, catalog, write, members = () => [], announceLeader = () => {} }: Surroundings): {
+  readonly leader: Leader;
   readonly sessions: Sessions;
 } {
   const idle = { start() {}, look() {}, stop() {} };
@@ -46,7 +46,7 @@ export function leaderDuties({ clock, catalog, write, members = () => [], announ
   };
   const sessions = new Sessions(given);
   return {
-    duties: new Leader({
+    leader: new Leader({
       routines: () => [],
       ...given,
       sessions,

@@ -8,13 +8,13 @@ import type { Credential, LeafFields } from "../../core/ports/certificates.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";
 import { createAgent } from "./embedded.ts";
 import { type Disguise, forgeriesOf, poseAsClient, poseAsServer } from "./impostor.ts";
-import { patience } from "./patience.ts";
+import { waitLimit } from "./wait-limit.ts";
 
 const { streams, certificates } = createNodeApiRuntime({ name: "node" }, { logSink: () => {} });
 const host = "127.0.0.1";
 const hour = 3_600_000;
 
-export const dial = (port: number) => streams.connect({ host, port }, { timeout: patience, allowsHalfOpen: true });
+export const dial = (port: number) => streams.connect({ host, port }, { timeout: waitLimit, allowsHalfOpen: true });
 export const listen = (serve: (stream: ByteStream) => Promise<unknown>) =>
   streams.listen({ host, port: 0 }, (stream) => void serve(stream).catch((error: Error) => stream.abort(error)));
 
@@ -23,7 +23,7 @@ export type TestMesh = Awaited<ReturnType<typeof startMesh>>;
 export async function startMesh() {
   let { privateKey: key } = await certificates.createKeys();
   const agent = await createAgent({ config: { connect: { enabled: true, ca_config: { private_key: key } } } });
-  const consul = { address: agent.url!, timeout: patience, onError() {} };
+  const consul = { address: agent.url!, timeout: waitLimit, onError() {} };
   const client = createClient(consul);
   const put = (path: string, body: object) => client.request(path, { method: "PUT", body });
   return {

@@ -9,7 +9,7 @@
 import { spawnSync } from "node:child_process";
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { ownGround } from "./own-ground.ts";
+import { ownPortRange } from "./port-range.ts";
 import { consulPath, temporaryFolder } from "./program.ts";
 
 export interface Machine {
@@ -42,7 +42,7 @@ export class Network {
    * iproute2).
    */
   static async create(count: number): Promise<Network> {
-    return new Network((await ownGround()).number, count);
+    return new Network((await ownPortRange()).number, count);
   }
 
   /** Why namespaces cannot be made here; undefined when they can. */

@@ -1,6 +1,6 @@
 import { rmSync } from "node:fs";
 import koffi from "koffi";
-import { insist } from "./patience.ts";
+import { insist } from "./wait-limit.ts";
 
 const system = koffi.load(null);
 const socket = system.func("int socket(int, int, int)");

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Fetch, managementSecret, tokenWith } from "./acl.ts";
-import { insist } from "./patience.ts";
+import { insist } from "./wait-limit.ts";
 
 export interface Row {
   readonly request: string;

@@ -10,7 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
 import { freePorts } from "./free-ports.ts";
-import { insist } from "./patience.ts";
+import { insist } from "./wait-limit.ts";
 import { type Finished, missingProgram, root, run, temporaryFolder } from "./system.ts";
 
 export { freePorts };
@@ -42,7 +42,7 @@ export const needsDig: { readonly skip: string | false } = {
 };
 
 /** An agent that is paused answers when it continues, so `dig` must wait. */
-export const digPatience: readonly string[] = ["+time=60", "+tries=2"];
+export const digTimeouts: readonly string[] = ["+time=60", "+tries=2"];
 
 export interface Ports {
   readonly http: number;
@@ -215,7 +215,7 @@ export class RunningAgent {
   }
 
   async dig(...args: readonly string[]): Promise<string> {
-    return (await run("dig", [`@${this.address}`, "-p", String(this.ports.dns), ...digPatience, ...args])).stdout;
+    return (await run("dig", [`@${this.address}`, "-p", String(this.ports.dns), ...digTimeouts, ...args])).stdout;
   }
 }
 

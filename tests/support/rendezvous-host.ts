@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { assert } from "./harness.ts";
-import { insist } from "./patience.ts";
+import { insist } from "./wait-limit.ts";
 import { consulPath } from "./program.ts";
 
 export interface RendezvousHost {

@@ -3,15 +3,15 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { assert } from "./harness.ts";
-import { claimGround } from "./own-ground.ts";
-import { insist } from "./patience.ts";
+import { claimPortRange } from "./port-range.ts";
+import { insist } from "./wait-limit.ts";
 import { consulPath, RunningAgent, run, temporaryFolder } from "./program.ts";
 
 /** Starts the servers s1, s2, … on their own loopback addresses. All agents end with the test. */
 export async function secureCluster(test: TestContext, serverCount: number) {
   const cwd = temporaryFolder();
   const folder = join(cwd, "consul-tls");
-  const { network } = await claimGround();
+  const { network } = await claimPortRange();
   const addressOf = (host: number): string => `${network}.0.${host}`;
   const hosts = Array.from({ length: serverCount }, (_, at) => at + 1);
   const init = await run(consulPath, ["tls", "init", "-config-dir=.", ...hosts.map((host) => `s${host}=${addressOf(host)}`)], {

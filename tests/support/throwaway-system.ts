@@ -6,7 +6,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { insist } from "./patience.ts";
+import { insist } from "./wait-limit.ts";
 import { missingProgram, root, run, temporaryFolder } from "./program.ts";
 
 export interface ThrowawaySystem {

@@ -1,7 +1,7 @@
 /**
  * Waits until a cluster has done something by itself, through Consul's own means: blocking queries.
  */
-import { insist } from "./patience.ts";
+import { insist } from "./wait-limit.ts";
 import type { RunningAgent } from "./program.ts";
 
 /**

@@ -8,7 +8,7 @@ import { caseNames, suiteConfig } from "../adapters/client/suite.ts";
 import { closeBrowser, needsChromium, newProfile } from "../console/support/browser.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { patience } from "../support/patience.ts";
+import { waitLimit } from "../support/wait-limit.ts";
 import { root, run, temporaryFolder } from "../support/program.ts";
 import { workerd } from "../support/workerd.ts";
 import { bundleForWeb } from "./web/bundle.ts";
@@ -55,7 +55,7 @@ describe("proconsul/client in Chromium", needsChromium, () => {
   it("watches an agent of another origin that has the guide's configuration", async () => {
     const listing = /```json\n(.*?)```/s.exec(read("docs/client.md"))![1]!;
     await using other = await createAgent({ config: JSON.parse(listing.replace("https://app.example.com", agent.url!)) });
-    const client = `createClient({ address: "${other.url}", timeout: ${patience}, onError(error) { throw error; } })`;
+    const client = `createClient({ address: "${other.url}", timeout: ${waitLimit}, onError(error) { throw error; } })`;
     const first = `${imported(read("dist/client.mjs"))}.then(({ createClient }) => ${client}.kv.watchList("").next())`;
     assert.deepEqual(await page.evaluate(first), { value: [], done: false });
   });

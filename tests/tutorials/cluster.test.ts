@@ -8,7 +8,7 @@ import { after, before } from "node:test";
 import { lookUp } from "../support/dns.ts";
 import { Group, read, type Server, write } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { insist } from "../support/patience.ts";
+import { insist } from "../support/wait-limit.ts";
 import { RunningAgent, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 

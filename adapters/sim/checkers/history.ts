@@ -191,17 +191,17 @@ export class History {
   check(): number {
     let undecided = 0;
     for (const [key, operations] of this.#byKey) {
-      const telling = operations.filter(tellsSomething);
-      const verdict = linearizable(keyModel, telling);
+      const informative = operations.filter(isInformative);
+      const verdict = linearizable(keyModel, informative);
       if (verdict.kind === "unknown") undecided++;
       if (verdict.kind !== "impossible") continue;
-      const stuck = telling[verdict.stuck];
+      const stuck = informative[verdict.stuck];
       throw new Violation("linearizable", `no order explains ${key}: at the latest ${stuck && describeOperation(stuck)}`);
     }
-    const telling = this.#together.filter(tellsSomething);
-    const verdict = linearizable(togetherModel, telling);
+    const informative = this.#together.filter(isInformative);
+    const verdict = linearizable(togetherModel, informative);
     if (verdict.kind === "impossible") {
-      const stuck = telling[verdict.stuck];
+      const stuck = informative[verdict.stuck];
       throw new Violation(
         "transactions are atomic",
         `no order explains them: at the latest ${stuck && describeOperation(stuck)}`,
@@ -215,7 +215,7 @@ export class History {
  * False for a read that nobody answered: it changed nothing and showed nothing, and each one left
  * in the history could double the search.
  */
-function tellsSomething({ input, output }: Operation<{ readonly kind: string }, unknown>): boolean {
+function isInformative({ input, output }: Operation<{ readonly kind: string }, unknown>): boolean {
   return output !== undefined || (input.kind !== "get" && input.kind !== "read");
 }
 

@@ -119,7 +119,7 @@ export interface EventTimes {
 }
 
 /** Sends one user event. Only gossip loses packets. */
-export function telling(options: {
+export function broadcasting(options: {
   readonly seed: number | string;
   readonly members: number;
   readonly lossPerMille: number;

@@ -73,7 +73,7 @@ class Swarm {
     this.#trouble(60_000 + below(this.#random, 120_000));
     this.#heal();
     this.#agree();
-    this.#tellEveryone();
+    this.#broadcastEvent();
   }
 
   /** Half of the pools have existed for long. In the others, members join one by one. */
@@ -170,7 +170,7 @@ class Swarm {
     check(agreed, "after healing all tables agree", () => this.#invariants.disagreement() ?? "");
   }
 
-  #tellEveryone(): void {
+  #broadcastEvent(): void {
     const world = this.#world;
     const running = world.hosts.filter((host) => host.up && !host.leaving);
     const teller = running[below(this.#random, running.length)] as GossipHost;

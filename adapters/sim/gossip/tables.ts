@@ -3,7 +3,7 @@
  * tests.
  */
 import type { Millis } from "../../../core/types/ids.ts";
-import { failing, forming, joining, lifeguard, parting, placing, plainSwim, telling, variants, wronging } from "./experiments.ts";
+import { failing, forming, joining, lifeguard, parting, placing, plainSwim, broadcasting, variants, wronging } from "./experiments.ts";
 
 export interface Table {
   readonly title: string;
@@ -77,8 +77,8 @@ function convergence(size: TableSize, seed: number | string): Table {
   const rows = size.pools.map((members) => {
     const join = joining({ seed, members, layer: "serf" });
     const form = members > formingMax ? undefined : forming({ seed, members });
-    const calm = telling({ seed, members, lossPerMille: 0 });
-    const lossy = telling({ seed, members, lossPerMille: 250 });
+    const calm = broadcasting({ seed, members, lossPerMille: 0 });
+    const lossy = broadcasting({ seed, members, lossPerMille: 250 });
     return [
       String(members),
       seconds(join.half),

@@ -117,7 +117,7 @@ export class Client {
     const group = this.#group;
     const since = group.now;
     this.#attempt({ kind: "renew", session: session.id, ttl: session.ttl }, since, (outcome) => {
-      if (group.trace.telling)
+      if (group.trace.isEnabled)
         group.trace.trace(group.now, `c${this.number}`, undefined, `renewing session ${session.id}: ${outcome.kind}`);
       if (outcome.kind === "done" && effectOf(outcome.result)) this.#promised(session, since);
       done(outcome);
@@ -152,11 +152,11 @@ export class Client {
     const group = this.#group;
     const answered = this.#history.calledTogether(this.number, input, group.now);
     group.trace.mark(group.now, happened.called, this.number, this.#history.count, ops.length);
-    if (group.trace.telling) group.trace.trace(group.now, `c${this.number}`, undefined, `transaction ${JSON.stringify(input)}`);
+    if (group.trace.isEnabled) group.trace.trace(group.now, `c${this.number}`, undefined, `transaction ${JSON.stringify(input)}`);
     this.#attempt({ kind: "write", command: { kind: "txn", ops, now: 0 } }, group.now, (outcome) => {
       group.trace.mark(group.now, happened.returned, this.number, this.#history.count, outcome.kind.length);
       const output = togetherOutput(input, outcome);
-      if (group.trace.telling)
+      if (group.trace.isEnabled)
         group.trace.trace(group.now, `c${this.number}`, undefined, `is told ${output && JSON.stringify(output)}`);
       if (output !== undefined) answered(output, group.now);
       done(outcome);
@@ -181,12 +181,12 @@ export class Client {
     const group = this.#group;
     const answered = this.#history.called(this.number, keys, input, group.now);
     group.trace.mark(group.now, happened.called, this.number, this.#history.count, input.kind.length);
-    if (group.trace.telling)
+    if (group.trace.isEnabled)
       group.trace.trace(group.now, `c${this.number}`, undefined, `${JSON.stringify(input)} on ${keys.join(" ")}`);
     this.#attempt(request, group.now, (outcome) => {
       group.trace.mark(group.now, happened.returned, this.number, this.#history.count, outcome.kind.length);
       const output = outputOf(outcome);
-      if (group.trace.telling)
+      if (group.trace.isEnabled)
         group.trace.trace(
           group.now,
           `c${this.number}`,

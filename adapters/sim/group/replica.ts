@@ -265,7 +265,7 @@ export class Replica {
   #happened(what: Happened, first: number, second: number, tell: () => string): void {
     const { group, id, number } = this.#options;
     group.trace.mark(group.now, what, number, first, second);
-    if (group.trace.telling) group.trace.trace(group.now, id, this.machine, tell());
+    if (group.trace.isEnabled) group.trace.trace(group.now, id, this.machine, tell());
   }
 
   async #timed(onProgress: (() => void) | undefined, write: (noted: () => void) => Promise<void>): Promise<void> {

@@ -268,9 +268,9 @@ export class GroupServer implements Machine {
     );
   }
 
-  #happened(what: Happened, first: number, second: number, tell: () => string): void {
+  #happened(what: Happened, first: number, second: number, describe: () => string): void {
     const { trace, now } = this.#group;
     trace.mark(now, what, this.number, first, second);
-    if (trace.telling) trace.trace(now, this.id, this.machine, tell());
+    if (trace.isEnabled) trace.trace(now, this.id, this.machine, describe());
   }
 }

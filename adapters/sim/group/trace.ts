@@ -47,13 +47,13 @@ const linesMax = 200_000;
 
 export class Trace {
   /** True if lines are kept. Callers check it before they make a text. */
-  readonly telling: boolean;
+  readonly isEnabled: boolean;
   readonly lines: string[] = [];
   events = 0;
   readonly #hash = new RollingHash();
 
-  constructor(telling: boolean) {
-    this.telling = telling;
+  constructor(isEnabled: boolean) {
+    this.isEnabled = isEnabled;
   }
 
   /** `first` and `second` are whole numbers that describe this event. */
@@ -66,7 +66,7 @@ export class Trace {
   }
 
   trace(now: Millis, host: string, machine: RaftMachine | undefined, event: string): void {
-    if (!this.telling) return;
+    if (!this.isEnabled) return;
     if (this.lines.length >= linesMax) this.lines.splice(0, linesMax / 2);
     const state =
       machine === undefined

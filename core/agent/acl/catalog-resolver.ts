@@ -10,7 +10,7 @@ import type { Cancel } from "../../types/cancel.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import { CallerWatches } from "./caller-watches.ts";
 import { Callers, type CallersOptions, hasExpired } from "./callers.ts";
-import { attemptsMax, type Resolver, rightsKeepChanging } from "./resolver.ts";
+import { attemptsMax, type Resolver, permissionsKeepChanging } from "./resolver.ts";
 import { SecretMap } from "./secret-map.ts";
 
 const knownMax = 16_384;
@@ -36,7 +36,7 @@ export class CatalogResolver implements Resolver {
   readonly #known: SecretMap<Caller>;
   readonly #watches: CallerWatches;
   /** Notices a change in the middle of a batch, before any watcher is woken. */
-  #follower: Subscription;
+  #subscription: Subscription;
 
   constructor(options: CatalogResolverOptions) {
     const { clock, crypto, catalog } = options;
@@ -44,7 +44,7 @@ export class CatalogResolver implements Resolver {
     this.#callers = new Callers(options);
     this.#known = new SecretMap(crypto, knownMax);
     this.#watches = new CallerWatches({ clock, holds: (caller) => this.#holds(caller) });
-    this.#follower = catalog.watches.follow(grantTopics);
+    this.#subscription = catalog.watches.follow(grantTopics);
     catalog.watches.watch(grantTopics, () => this.#watches.check());
   }
 
@@ -100,14 +100,14 @@ export class CatalogResolver implements Resolver {
       if (grants === undefined || hasExpired(grants.token, this.#options.clock)) throw unknownToken();
       await this.#callers.of(grants);
     }
-    throw rightsKeepChanging();
+    throw permissionsKeepChanging();
   }
 
   /** Also undefined while long rules are not compiled. */
   #find(secret: string): Caller | undefined {
-    if (this.#follower.changed) {
-      this.#follower.close();
-      this.#follower = this.#options.catalog.watches.follow(grantTopics);
+    if (this.#subscription.changed) {
+      this.#subscription.close();
+      this.#subscription = this.#options.catalog.watches.follow(grantTopics);
       this.#known.clear();
     }
     const caller = this.#known.get(secret) ?? this.#load(secret);

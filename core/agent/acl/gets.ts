@@ -23,7 +23,7 @@ export function hidden(op: TxnOp, rows: Rows, visibility: Visibility): TxnOp {
 }
 
 /** True if a transaction that only reads leaves the operation out. */
-export function isLeftOut(op: TxnOp, rows: Rows, visibility: Visibility, authorizer: Authorizer): boolean {
+export function isOmitted(op: TxnOp, rows: Rows, visibility: Visibility, authorizer: Authorizer): boolean {
   if (needsOfGet(op).some(({ resource, action, name }) => !authorizer.allows(resource, action, name))) return true;
   if (op.verb !== "get" || op.on === "kv" || op.on === "node" || isShown(op, rows, visibility)) return false;
   if (op.on === "service") return op.service.service !== "" && !visibility.shows("service", op.service.service);

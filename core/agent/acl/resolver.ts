@@ -24,6 +24,6 @@ export function secretOrAnonymous(secret: string | undefined): string {
 /** How often work is done again because the caller's permissions have changed meanwhile. */
 export const attemptsMax = 8;
 
-export function rightsKeepChanging(): AgentError {
+export function permissionsKeepChanging(): AgentError {
   return new AgentError("rate-limited", { message: "Cannot answer: the permissions of the token keep changing. Try again" });
 }

@@ -40,7 +40,7 @@ import type { FreshCatalog } from "./catalog-resolver.ts";
 import { onlyForServers } from "./commands.ts";
 import { directed, tokenForRemote } from "../../api/remote-datacenter.ts";
 import { mayAsk, seesAll, type RequiredPermissions, requiredPermissions } from "./queries.ts";
-import { attemptsMax, type Resolver, rightsKeepChanging, secretOrAnonymous } from "./resolver.ts";
+import { attemptsMax, type Resolver, permissionsKeepChanging, secretOrAnonymous } from "./resolver.ts";
 import { Views, type ViewsOptions } from "./view.ts";
 import { AclWrites, type AclWritesOptions } from "./writes.ts";
 import { BoundedMap } from "../../types/bounded-map.ts";
@@ -72,7 +72,7 @@ export class AclStore implements StoreApi {
   readonly #store: OpenStore;
   readonly #resolver: Resolver;
   readonly #views: Views;
-  readonly #admitted = new AuthorizedReads();
+  readonly #authorizedReads = new AuthorizedReads();
   readonly #writes: AclWrites;
 
   constructor(options: AclStoreOptions) {
@@ -114,7 +114,7 @@ export class AclStore implements StoreApi {
       const denied = this.#deniedTxn<Kind>(caller, query);
       if (denied !== undefined)
         return Promise.resolve({ meta: denied.meta, rendered: request.render(denied.answer, denied.meta) });
-      const key = this.#admitted.add(this.#views.of(caller), request.key, view === undefined);
+      const key = this.#authorizedReads.add(this.#views.of(caller), request.key, view === undefined);
       const asked = view === undefined ? request : { ...request, key, view };
       if (blocking === undefined || blocking.minIndex <= 0) return this.#store.readShared(asked, blocking);
       return isFirst ? this.#wait(caller, asked, blocking) : this.#store.readShared(asked, { ...blocking, minIndex: 0 });
@@ -124,7 +124,7 @@ export class AclStore implements StoreApi {
   sharedNow<Rendered extends object>(key: string, consistency: Consistency, token?: string): Shared<Rendered> | undefined {
     // The store answers only if its catalog has the consistency, which then holds for the token.
     const caller = this.#resolver.resolveNow(secretOrAnonymous(token), "stale");
-    const storeKey = caller && this.#admitted.storeKey(this.#views.of(caller), key);
+    const storeKey = caller && this.#authorizedReads.storeKey(this.#views.of(caller), key);
     return storeKey === undefined ? undefined : this.#store.sharedNow<Rendered>(storeKey, consistency);
   }
 
@@ -190,11 +190,11 @@ export class AclStore implements StoreApi {
       } catch (error) {
         throw withAccessor(error, caller, terms);
       }
-      const rights = caller.authorizer.id;
+      const permissions = caller.authorizer.id;
       caller = this.#resolver.resolveNow(secret, "stale") ?? (await this.#resolver.resolve(secret, cancel, "stale"));
-      if (made !== undefined && caller.authorizer.id === rights) return made;
+      if (made !== undefined && caller.authorizer.id === permissions) return made;
     }
-    throw rightsKeepChanging();
+    throw permissionsKeepChanging();
   }
 
   /** Resolves with undefined as soon as the caller's permissions change. */

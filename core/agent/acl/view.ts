@@ -20,7 +20,7 @@ import { toHex, utf8 } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { hiddenSecret } from "../../acl/secrets.ts";
 import { lastRemoval } from "./last-removal.ts";
-import { isLeftOut, hidden } from "./gets.ts";
+import { isOmitted, hidden } from "./gets.ts";
 import { requiredPermissions } from "./queries.ts";
 import type { AuthMethodRecord, Grants, TokenRecord } from "../../catalog/model/acl-records.ts";
 import { hasExpired } from "./callers.ts";
@@ -69,9 +69,9 @@ export class Views {
   of(caller: Caller): View {
     const known = this.#ofCaller.get(caller);
     if (known !== undefined) return known;
-    const rights = rightsOf(caller);
-    const view = this.#views.get(rights) ?? new View(`#${++this.#serial}:`, caller, this.#shown, this.#options);
-    this.#views.set(rights, view);
+    const permissions = permissionsKey(caller);
+    const view = this.#views.get(permissions) ?? new View(`#${++this.#serial}:`, caller, this.#shown, this.#options);
+    this.#views.set(permissions, view);
     this.#ofCaller.set(caller, view);
     return view;
   }
@@ -164,7 +164,7 @@ export class View implements CatalogView, Visibility {
   }
 
   #hidesGet(op: TxnOp): boolean {
-    return isLeftOut(op, this.#options.catalog.rows, this, this.#authorizer);
+    return isOmitted(op, this.#options.catalog.rows, this, this.#authorizer);
   }
 
   #withoutHiddenGets(query: Query): Query {
@@ -248,12 +248,12 @@ export class View implements CatalogView, Visibility {
   }
 
   #keyOf(query: Query): string {
-    const key = readKey(query, { consistency: "stale" }, [rightsOf(this.#caller)]);
+    const key = readKey(query, { consistency: "stale" }, [permissionsKey(this.#caller)]);
     return key.length <= keyLengthMax ? key : toHex(this.#options.crypto.sha256().update(utf8(key)).digest());
   }
 }
 
-function rightsOf({ authorizer, accessor }: Caller): string {
+function permissionsKey({ authorizer, accessor }: Caller): string {
   return `${authorizer.id} ${accessor === anonymous.accessor}`;
 }
 

@@ -324,7 +324,7 @@ export class Autopilot {
 
   async #isOurs({ id, address }: RaftServer): Promise<boolean> {
     const { clock, raft, logger } = this.#options;
-    const asked = this.#asked.get(id) ?? this.#askGroupOf(id);
+    const asked = this.#asked.get(id) ?? this.#askClusterOf(id);
     this.#asked.set(id, asked);
     const theirs = await new Promise<Awaited<typeof asked> | "late">((resolve) => {
       const timer = clock.after(membershipTimeout, () => resolve("late"));
@@ -345,7 +345,7 @@ export class Autopilot {
   }
 
   /** Undefined if it does not say. */
-  async #askGroupOf(id: NodeId): Promise<readonly NodeId[] | undefined> {
+  async #askClusterOf(id: NodeId): Promise<readonly NodeId[] | undefined> {
     const { requests, raft, logger } = this.#options;
     const ours = raft.servers().map((server) => server.id);
     try {

@@ -155,10 +155,10 @@ export class Members {
    * Returns the address on which the agent listens for "server", "serf_lan" or "serf_wan".
    * Undefined if it does not.
    */
-  address(surface: string): ListenAddress | undefined {
+  address(listener: string): ListenAddress | undefined {
     const { config, createPool } = this.#options;
     if (createPool === undefined) return undefined;
-    switch (surface) {
+    switch (listener) {
       case "server":
         return config.server ? { host: config.bindAddr, port: this.#ports.server } : undefined;
       case "serf_lan":
@@ -354,7 +354,7 @@ export function gossipApi(members: Members): Pick<RoleCluster, FromGossip> {
     evidence: (pool, node) => members.evidence(pool, node),
     self: () => members.self(),
     coordinate: () => members.coordinate(),
-    address: (surface) => members.address(surface),
+    address: (listener) => members.address(listener),
     join: (addresses, pool) => members.join(addresses, pool),
     joinQuietly: (addresses, pool) => members.joinQuietly(addresses, pool),
     forceLeave: (node, prune) => members.forceLeave(node, prune),

@@ -79,7 +79,7 @@ export class MemoryBudget {
   #collectionTook: Millis = 0;
   /** The last time at which the memory in use was low, or at which garbage was collected. */
   #knownAt: Millis;
-  #told = { level: 0, at: 0 };
+  #logged = { level: 0, at: 0 };
 
   /** Throws `config-invalid`. */
   constructor(options: MemoryBudgetOptions) {
@@ -255,8 +255,8 @@ export class MemoryBudget {
     const { used, limit } = this.#tightest();
     const level = [warningShare, fullShare].filter((share) => used / limit >= share).length;
     const now = clock.monotonic();
-    if (level === this.#told.level && (level === 0 || now - this.#told.at < warningInterval)) return;
-    this.#told = { level, at: now };
+    if (level === this.#logged.level && (level === 0 || now - this.#logged.at < warningInterval)) return;
+    this.#logged = { level, at: now };
     const fields = { used: inMebibytes(used), limit: inMebibytes(limit) };
     if (level === 0) logger.log("info", "memory is sufficient again", fields);
     else if (level === 1)

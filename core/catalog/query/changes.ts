@@ -122,16 +122,16 @@ function logged(tables: Tables, query: Asked, kinds: readonly LoggedKind[], resu
   function* selected(): Generator<Change | undefined> {
     let silent = 0;
     let room = query.after === undefined ? Number.POSITIVE_INFINITY : changesPageBytes;
-    let told: LogIndex = 0;
+    let lastIncluded: LogIndex = 0;
     for (const [[index, position, time, bytes, whole, hasValues], isFinal] of merged(queues)) {
-      if (room <= 0 && index > told) {
-        source.pageEnd = told;
+      if (room <= 0 && index > lastIncluded) {
+        source.pageEnd = lastIncluded;
         return;
       }
       const effect = resultFilter === undefined ? whole : resultFilter.effect(whole);
       if (effect !== undefined && matches(effect)) {
         room -= bytes;
-        told = index;
+        lastIncluded = index;
         const filled = effect.kind === "key" && !hasValues ? withCurrentValue(effect, isFinal ? current : undefined) : effect;
         yield { id: `${index}-${position}`, index, time, isState: false, ...filled };
       } else if (++silent % rowsBetweenPauses === 0) yield undefined;

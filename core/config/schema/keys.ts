@@ -445,17 +445,17 @@ const laterRows: readonly Row[] = [
   ["use_streaming_backend", "bool", true, "no", "idle"],
   ["version_metadata", "string", "", "no", "fixed"],
   ["xds.update_max_per_second", "float", none, "yes", "idle"],
-  ...Object.entries({ defaults: "built", internal_rpc: "built", https: "built", grpc: "idle" } as const).flatMap(([surface, status]): readonly Row[] => [
-    [`tls.${surface}.ca_file`, "string", "", "yes", status],
-    [`tls.${surface}.ca_path`, "string", "", "yes", status],
-    [`tls.${surface}.cert_file`, "string", "", "yes", status],
-    [`tls.${surface}.key_file`, "string", "", "yes", status],
-    [`tls.${surface}.tls_cipher_suites`, "string", "", "yes", status],
-    [`tls.${surface}.tls_min_version`, "string", "", "yes", status],
-    [`tls.${surface}.use_auto_cert`, "bool", false, "yes", "idle"],
-    [`tls.${surface}.verify_incoming`, "bool", none, "yes", status],
-    [`tls.${surface}.verify_outgoing`, "bool", none, "yes", surface === "https" ? "idle" : status],
-    [`tls.${surface}.verify_server_hostname`, "bool", none, "yes", surface === "https" ? "idle" : status],
+  ...Object.entries({ defaults: "built", internal_rpc: "built", https: "built", grpc: "idle" } as const).flatMap(([protocol, status]): readonly Row[] => [
+    [`tls.${protocol}.ca_file`, "string", "", "yes", status],
+    [`tls.${protocol}.ca_path`, "string", "", "yes", status],
+    [`tls.${protocol}.cert_file`, "string", "", "yes", status],
+    [`tls.${protocol}.key_file`, "string", "", "yes", status],
+    [`tls.${protocol}.tls_cipher_suites`, "string", "", "yes", status],
+    [`tls.${protocol}.tls_min_version`, "string", "", "yes", status],
+    [`tls.${protocol}.use_auto_cert`, "bool", false, "yes", "idle"],
+    [`tls.${protocol}.verify_incoming`, "bool", none, "yes", status],
+    [`tls.${protocol}.verify_outgoing`, "bool", none, "yes", protocol === "https" ? "idle" : status],
+    [`tls.${protocol}.verify_server_hostname`, "bool", none, "yes", protocol === "https" ? "idle" : status],
   ]),
 ];
 

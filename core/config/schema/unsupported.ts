@@ -18,7 +18,7 @@ import { configKeys, type KeyRow, renamedKeys } from "./keys.ts";
  * missing feature. Throws one `AgentError("config-invalid")` that names every key whose silence
  * would be unsafe.
  */
-export function reportLeftOut(given: Settings, warnings: string[]): void {
+export function reportUnsupported(given: Settings, warnings: string[]): void {
   const dangers = autoConfigDangers(given);
   if (dangers.length > 0) throw new AgentError("config-invalid", { message: errorList(dangers) });
   for (const { keys, missing } of gaps) {

@@ -30,15 +30,15 @@ export async function loginToken(
   const isLocal = method.tokenLocality !== "global";
   const existing = (table: "policies" | "roles") =>
     bound[table].filter(({ name }) => findByName(options, table, name) !== undefined);
-  const rights = {
+  const links = {
     ...checkedSources(options, { ...bound, policies: existing("policies") }, { noun: "token", isLocal }),
     roles: checkedLinks(options, "roles", existing("roles")),
   };
-  if (Object.values(rights).every((list) => list.length === 0))
+  if (Object.values(links).every((list) => list.length === 0))
     throw new AgentError("permission-denied", { message: "Permission denied: no binding rule gives this identity any rights" });
   const created = Math.floor(options.clock.wall());
   return newToken(options, {
-    ...rights,
+    ...links,
     isLocal,
     created,
     expires: method.tokenTtlMax === 0 ? undefined : created + method.tokenTtlMax,

@@ -32,8 +32,8 @@ export function clonedToken(options: RecordOptions, { id, description }: AclRequ
   if (original.authMethod !== "") throw refused("Cannot clone a token created from an auth method");
   if (original.legacy?.rules) throw refused("Cannot clone a legacy ACL with this endpoint");
   const { isLocal, expires } = original;
-  const rights = rightsOf(options, original, original.nodeIdentities);
-  return newToken(options, { ...rights, isLocal, expires, description: description || original.description });
+  const links = linksOf(options, original, original.nodeIdentities);
+  return newToken(options, { ...links, isLocal, expires, description: description || original.description });
 }
 
 /** Checks an accessor or a secret that the user chose. Neither may be the other of any token. */
@@ -62,7 +62,7 @@ function created(options: RecordOptions, draft: Draft): Token {
     throw refused("Invalid Token: SecretID must differ from the AccessorID, which is public");
   if (record.authMethod !== "") throw refused("AuthMethod field is disallowed outside of Login");
   const now = Math.floor(options.clock.wall());
-  return newToken(options, { ...record, created: now, expires: expiryOf(draft, now), ...rightsOf(options, record) });
+  return newToken(options, { ...record, created: now, expires: expiryOf(draft, now), ...linksOf(options, record) });
 }
 
 function expiryOf({ record, ttl = 0 }: Draft, now: EpochMillis): EpochMillis | undefined {
@@ -86,10 +86,10 @@ function replaced(options: RecordOptions, { record, ttl = 0 }: Draft): Token {
   if (record.authMethod !== "" && record.authMethod !== before.authMethod) throw refused(`Cannot change AuthMethod of ${id}`);
   if (ttl !== 0 || (record.expires ?? before.expires) !== before.expires) throw refused(`Cannot change expiration time of ${id}`);
   const { createIndex: _created, modifyIndex: _modified, legacy: _upgraded, ...kept } = before;
-  return hashed(options.crypto, { ...kept, description, ...rightsOf(options, record, before.nodeIdentities) });
+  return hashed(options.crypto, { ...kept, description, ...linksOf(options, record, before.nodeIdentities) });
 }
 
-function rightsOf(options: RecordOptions, token: Token, kept: Token["nodeIdentities"] = []) {
+function linksOf(options: RecordOptions, token: Token, kept: Token["nodeIdentities"] = []) {
   return {
     ...checkedSources(options, token, { noun: "token", isLocal: token.isLocal, kept }),
     roles: checkedLinks(options, "roles", token.roles),

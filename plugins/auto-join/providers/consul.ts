@@ -1,6 +1,6 @@
 /** `provider=consul`: the instances of a service in the catalog of another Consul. */
 import type { Json } from "../../../core/types/json.ts";
-import { accessKeys, accessOf } from "../access-keys.ts";
+import { accessKeys, credentialsOf } from "../access-keys.ts";
 import type { DiscoveryOptions, DiscoveryProvider } from "../extension.ts";
 import { valuesAt } from "../json-path.ts";
 import { parsePort, withPort } from "../port-key.ts";
@@ -27,7 +27,7 @@ By default it finds the servers of that Consul. For the WAN pool, WAN addresses 
 
   async discover(options, signal, { runtime, pool }) {
     const port = parsePort(options["port"]);
-    const request = { url: urlOf(options), ...(await accessOf(options, runtime)) };
+    const request = { url: urlOf(options), ...(await credentialsOf(options, runtime)) };
     const instances = await fetchJson({ runtime, signal }, request);
     if (!Array.isArray(instances)) throw badAnswer(request, "is no list of instances. Let address name Consul's HTTP API");
     return instances.slice(0, instancesMax).flatMap((instance: Json) => {

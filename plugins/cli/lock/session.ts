@@ -83,8 +83,8 @@ export class LockSession {
       if (response.status === 404) return;
       if (response.status !== 200) throw unexpected(response);
       const [session] = [readBody(response)].flat();
-      const told = isObject(session) ? parseDuration(String(session["TTL"] ?? "")) : undefined;
-      if (told?.kind === "duration" && told.millis > 0) this.#ttl = told.millis;
+      const ttl = isObject(session) ? parseDuration(String(session["TTL"] ?? "")) : undefined;
+      if (ttl?.kind === "duration" && ttl.millis > 0) this.#ttl = ttl.millis;
       this.#renewedAt = this.#clock.monotonic();
       this.#schedule(this.#ttl / 2);
     } catch {

@@ -27,7 +27,7 @@ import {
   type Timer,
 } from "../../../core/plugin/mod.ts";
 import type { CaProvider } from "./provider.ts";
-import { founded, newAuthorityNames, pruned, rootOf, succeeding, withColons } from "./roots.ts";
+import { newCa, newAuthorityNames, pruned, rootOf, succeeding, withColons } from "./roots.ts";
 import { signIntermediateCall } from "./rpc.ts";
 
 const tidyInterval: Millis = 3_600_000;
@@ -90,7 +90,7 @@ export class CaRoutine implements LeaderRoutine {
     const tools = this.#options.provider.tools();
     const now = tools.clock.wall();
     const ca = pruned(before, now);
-    if (this.#isPromoted(ca)) return succeeding(ca, await founded(tools, ca.root.clusterId, ca.configuration), now);
+    if (this.#isPromoted(ca)) return succeeding(ca, await newCa(tools, ca.root.clusterId, ca.configuration), now);
     return ca.root.notAfter === 0 && ca.intermediate === "" ? { ...ca, root: await rootOf(tools, ca.root) } : ca;
   }
 

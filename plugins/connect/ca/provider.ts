@@ -26,7 +26,7 @@ import {
   type StringMap,
   uuid,
 } from "../../../core/plugin/mod.ts";
-import { founded, reconfigured, type CaDependencies } from "./roots.ts";
+import { newCa, reconfigured, type CaDependencies } from "./roots.ts";
 
 /** How often a change begins again because another one came first. */
 const attemptsMax = 4;
@@ -138,7 +138,7 @@ export class CaProvider {
 
   #found(configuration: CaConfiguration): Promise<CaFields> {
     const tools = this.tools();
-    return founded(tools, this.#options.currentConfig().connect.clusterId || uuid(tools.crypto), configuration);
+    return newCa(tools, this.#options.currentConfig().connect.clusterId || uuid(tools.crypto), configuration);
   }
 
   #onChange(): void {

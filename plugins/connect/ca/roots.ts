@@ -39,7 +39,7 @@ const crossSignatureMin: Millis = 7 * 86_400_000;
 const retiredMax = 16;
 
 /** An authority with a root of its own, and no past. Rejects with `rejected`. */
-export async function founded(tools: CaDependencies, clusterId: string, configuration: CaConfiguration): Promise<CaFields> {
+export async function newCa(tools: CaDependencies, clusterId: string, configuration: CaConfiguration): Promise<CaFields> {
   const { cert, key } = await credentialFor(tools, clusterId, settingsOf(configuration)).catch((error: unknown) => {
     throw refusal(`error generating CA root certificate: ${messageOf(error)}`);
   });
@@ -51,7 +51,7 @@ export async function reconfigured(tools: CaDependencies, before: CaRecord, conf
   const [old, next] = [settingsOf(before.configuration), settingsOf(configuration)];
   const isSecondary = before.intermediate !== "";
   if (isSecondary || (old.privateKey === next.privateKey && old.rootCert === next.rootCert)) return { ...before, configuration };
-  const made = await founded(tools, before.root.clusterId, configuration);
+  const made = await newCa(tools, before.root.clusterId, configuration);
   if (made.root.id === before.root.id) return { ...before, configuration };
   if (!old.crossSigns && !configuration.isForced)
     throw refusal(

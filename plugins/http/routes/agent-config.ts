@@ -15,7 +15,7 @@ import type { Millis } from "../../../core/types/ids.ts";
 /** The keys can be in any order, because they are sorted when they are written. */
 export function debugConfig(agent: AgentApi): JsonObject {
   const config = withPortsInUse(agent);
-  const parts = [identity(agent), network(config), surfaces(config), behaviour(config), gossip(config), encryption(config)];
+  const parts = [identity(agent), network(config), interfaces(config), behaviour(config), gossip(config), encryption(config)];
   // In a literal, V8 copies the object's whole shape for each of about 200 keys.
   return Object.assign(Object.create(null), ...parts, switchedOff);
 }
@@ -24,12 +24,12 @@ export function debugConfig(agent: AgentApi): JsonObject {
 function withPortsInUse(agent: AgentApi): AgentConfig {
   const { config } = agent;
   const { ports } = config;
-  const used = (surface: string, port: number): number => {
-    const [at] = port === 0 ? agent.addresses(surface) : [];
+  const used = (listener: string, port: number): number => {
+    const [at] = port === 0 ? agent.addresses(listener) : [];
     return at !== undefined && "port" in at ? at.port : port;
   };
-  const listeners = (surface: string, configured: readonly ListenAddress[]): readonly ListenAddress[] =>
-    configured.some((at) => "port" in at && at.port === 0) ? agent.addresses(surface) : configured;
+  const listeners = (listener: string, configured: readonly ListenAddress[]): readonly ListenAddress[] =>
+    configured.some((at) => "port" in at && at.port === 0) ? agent.addresses(listener) : configured;
   return {
     ...config,
     httpAddrs: listeners("http", config.httpAddrs),
@@ -161,7 +161,7 @@ function network(config: AgentConfig): JsonObject {
   };
 }
 
-function surfaces(config: AgentConfig): JsonObject {
+function interfaces(config: AgentConfig): JsonObject {
   const { dns, http, limits, ports } = config;
   return {
     AllowWriteHTTPFrom: http.allowWriteHttpFrom,

@@ -118,10 +118,10 @@ async function members(context: ApiContext, request: HttpRequest): Promise<HttpR
   const segment = query.get("segment");
   if (wan && segment !== "" && segment !== "_all") throw new HttpError(400, "Cannot provide a segment with wan=true");
   if (segment !== "" && segment !== "_all") {
-    const told = agent.config.server
+    const message = agent.config.server
       ? "Network segments are not supported in this version of Consul"
       : `segment ${goQuote(segment)} not found`;
-    throw new AgentError("rejected", { message: told });
+    throw new AgentError("rejected", { message: message });
   }
   const keep = memberFilter(query.get("filter"));
   const caller = await callerOf(agent, request);

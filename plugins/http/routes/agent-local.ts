@@ -1,7 +1,7 @@
 /**
  * /v1/agent/services, /v1/agent/service/ and /v1/agent/checks: what was registered with this agent.
  */
-import { whileRightsLast } from "../../../core/api/acl.ts";
+import { whilePermissionsLast } from "../../../core/api/acl.ts";
 import { waitOf } from "../../../core/api/store.ts";
 import type { Caller } from "../../../core/acl/acl.ts";
 import { servicePermission } from "../../../core/api/local-access.ts";
@@ -66,7 +66,7 @@ async function service(context: ApiContext, changes: LocalChanges, request: Http
         current,
       ]);
     }
-    await whileRightsLast(agent.acl, request, caller, (cancel) => changes.wait(version, deadline, cancel));
+    await whilePermissionsLast(agent.acl, request, caller, (cancel) => changes.wait(version, deadline, cancel));
   }
 }
 

@@ -18,7 +18,7 @@ import { healthRoutes } from "./health.ts";
 import { internalUiRoutes } from "./internal-ui.ts";
 import { keyringRoutes } from "./keyring.ts";
 import { kvRoutes } from "./kv.ts";
-import { leftOutRoutes } from "./unsupported.ts";
+import { unsupportedRoutes } from "./unsupported.ts";
 import { operatorRoutes } from "./operator.ts";
 import { sessionRoutes } from "./session.ts";
 import { sinceRoutes } from "./since.ts";
@@ -52,6 +52,6 @@ export function apiRoutes(context: ApiContext): readonly Route[] {
     ...needing("store", txnRoutes(context)),
     ...needing("store", usageRoutes(context)),
     ...emptyListRoutes(context),
-    ...leftOutRoutes,
+    ...unsupportedRoutes,
   ];
 }

@@ -1,5 +1,5 @@
 /** /v1/event/: fires user events, and lists the latest ones that concern this agent. */
-import { whileRightsLast } from "../../../core/api/acl.ts";
+import { whilePermissionsLast } from "../../../core/api/acl.ts";
 import type { UserEvent } from "../../../core/api/events.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
@@ -55,7 +55,7 @@ async function list(context: ApiContext, request: HttpRequest): Promise<HttpRepl
   // Indexes are not ordered here. There is a new event if the index differs.
   const isNews = (): boolean => indexOf(find()) !== seen;
   if (seen !== 0n && !isNews()) {
-    await whileRightsLast(agent.acl, request, caller, (cancel) =>
+    await whilePermissionsLast(agent.acl, request, caller, (cancel) =>
       untilNews(context, cancel, Math.min(wait || waitMax, waitMax), isNews),
     );
     caller = await callerOf(agent, request);

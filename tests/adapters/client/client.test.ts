@@ -4,7 +4,7 @@ import { createClient } from "../../../adapters/client/client.ts";
 import type { AgentHandle } from "../../../adapters/compose/embed.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { patience } from "../../support/patience.ts";
+import { waitLimit } from "../../support/wait-limit.ts";
 import { caseNames, runCase, suiteConfig } from "./suite.ts";
 
 describe("proconsul/client", () => {
@@ -18,7 +18,7 @@ describe("proconsul/client", () => {
 
   it("moves a watch and a registration from an agent that stops to another", async () => {
     const first = await createAgent({ config: { node_name: "first", server: false, retry_join: [agent.joinAddress] } });
-    const consul = createClient({ address: [first.url!, agent.url!], timeout: patience, onError() {} });
+    const consul = createClient({ address: [first.url!, agent.url!], timeout: waitLimit, onError() {} });
     await using _registration = await consul.register({ name: "moving", address: "10.0.0.1", ttl: 300 });
     let stopped: Promise<void> | undefined;
     for await (const instances of consul.service("moving").watch()) {

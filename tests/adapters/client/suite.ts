@@ -3,7 +3,7 @@
  * run in workerd and Chromium. Exact times are the subject of tests/targets/client-timing.test.ts.
  */
 import { type Client, type ClientOptions, type ConsulError, createClient, type Watch } from "../../../adapters/client/client.ts";
-import { patience } from "../../support/patience.ts";
+import { waitLimit } from "../../support/wait-limit.ts";
 
 /** The agent under test needs this configuration. */
 export const suiteConfig = { session_ttl_min: "100ms" };
@@ -17,7 +17,7 @@ function same(actual: unknown, expected: unknown): void {
   if (is !== wanted) throw new Error(`${is} should be ${wanted}`);
 }
 
-const connect = (options: ClientOptions): Client => createClient({ timeout: patience, onError() {}, ...options });
+const connect = (options: ClientOptions): Client => createClient({ timeout: waitLimit, onError() {}, ...options });
 const codeOf = (call: Promise<unknown>): Promise<string> =>
   call.then(
     () => "no error",
@@ -121,7 +121,7 @@ const cases: Record<string, (consul: Client, address: string) => Promise<void>> 
   },
 
   async "finds instances by tags and filters, at the address of their node"(consul) {
-    const register = (port: number, tags: string[]) => consul.register({ name: "db", port, tags, ttl: patience });
+    const register = (port: number, tags: string[]) => consul.register({ name: "db", port, tags, ttl: waitLimit });
     const registrations = [await register(1, ["a"]), await register(2, ["a", "b"])];
     await until(consul.service("db").watch(), ({ length }) => length === 2);
     same(

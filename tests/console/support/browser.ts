@@ -14,7 +14,7 @@ import { join } from "node:path";
 import axe from "axe-core";
 import { type Browser, type BrowserContext, chromium, type Locator, type Page } from "playwright-core";
 import { assert } from "../../support/harness.ts";
-import { patience } from "../../support/patience.ts";
+import { waitLimit } from "../../support/wait-limit.ts";
 import { findProgram, missingProgram, root } from "../../support/program.ts";
 
 const executablePath =
@@ -46,7 +46,7 @@ export async function newProfile({ language = "en", theme = "light", screen = "d
   launched ??= chromium.launch({
     executablePath,
     args: ["--disable-gpu", "--host-resolver-rules=MAP *.test 127.0.0.1", "--no-proxy-server"],
-    timeout: patience,
+    timeout: waitLimit,
   });
   const profile = await (await launched).newContext({
     locale: language === "zh" ? "zh-CN" : "en-GB",
@@ -59,7 +59,7 @@ export async function newProfile({ language = "en", theme = "light", screen = "d
     permissions: ["clipboard-read", "clipboard-write"],
   });
   // The author of a test sets PATIENCE to a few thousand milliseconds, to see mistakes sooner.
-  profile.setDefaultTimeout(Number(process.env["PATIENCE"] ?? patience));
+  profile.setDefaultTimeout(Number(process.env["PATIENCE"] ?? waitLimit));
   return profile;
 }
 

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { Group, type GroupOptions, type Server, until } from "../../support/group.ts";
 import { assert } from "../../support/harness.ts";
-import { insist } from "../../support/patience.ts";
+import { insist } from "../../support/wait-limit.ts";
 import { RunningAgent } from "../../support/program.ts";
 import { closeBrowser } from "./browser.ts";
 

@@ -4,7 +4,7 @@
  */
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import type { Leader } from "../../../core/agent/leader/leader.ts";
-import { leaderDuties } from "../../support/leader.ts";
+import { createLeader } from "../../support/leader.ts";
 import { Archives } from "../../../core/archive/archive.ts";
 import type { ServerStore } from "../../../core/agent/server/store.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
@@ -41,7 +41,7 @@ class World {
       this.allow(command);
       return this.apply(command);
     };
-    this.leader = leaderDuties({ ...this, write }).duties;
+    this.leader = createLeader({ ...this, write }).leader;
     const store = {
       write,
       read: async () => ({ meta: { index: 1, knownLeader: true, lastContact: 0 }, answer: undefined }),

@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { unreachable } from "../../../core/types/errors.ts";
 import { noAgentAdvice } from "../../../plugins/cli/api/api.ts";
-import { patience } from "../../support/patience.ts";
+import { waitLimit } from "../../support/wait-limit.ts";
 import { type RunningAgent, run } from "../../support/program.ts";
 import type { Act, Step } from "./steps.ts";
 import { type Answer, exchange, readAnswer, request } from "./wire.ts";
@@ -51,7 +51,7 @@ export class Side {
   async started(): Promise<number> {
     const read = (target: string) => request(this.agent.ports.http, { method: "GET", target, headers: [], body: undefined });
     const whole = (body: string) => ["lan_ipv4", '"consul"', '"serf_protocol_max"'].every((part) => body.includes(part));
-    for (const began = performance.now(); performance.now() - began < patience; ) {
+    for (const began = performance.now(); performance.now() - began < waitLimit; ) {
       const [node, checks] = await Promise.all([read("/v1/internal/ui/nodes"), read("/v1/health/state/passing")]);
       const indexes = [node, checks].map(({ headers }) => Number(/X-Consul-Index: (\d+)/.exec(headers.join("\n"))?.[1]));
       if (whole(node.body) && checks.body.includes("serfHealth")) return Math.max(...indexes);
@@ -153,7 +153,7 @@ export class Side {
     const { Config } = (await this.agent.json("/v1/agent/self")) as { Config: { NodeName: string } };
     const name = Config.NodeName;
     let [told, known] = ["", ""];
-    for (const began = performance.now(); performance.now() - began < patience; ) {
+    for (const began = performance.now(); performance.now() - began < waitLimit; ) {
       const [services, checks, listed, health] = await Promise.all(
         ["/v1/agent/services", "/v1/agent/checks", `/v1/catalog/node-services/${name}`, `/v1/health/node/${name}`].map((path) =>
           this.agent.json(path),
@@ -176,7 +176,7 @@ export class Side {
     let last: Answer | undefined;
     let index = "0";
     const plain = act.target + (act.target.includes("?") ? "&" : "?");
-    for (const began = performance.now(); performance.now() - began < patience; ) {
+    for (const began = performance.now(); performance.now() - began < waitLimit; ) {
       last = await this.#request(act, index === "0" ? act.target : `${plain}index=${index}&wait=5s`);
       if (wanted.test(last.body)) return last;
       const found = last.headers.find((header) => header.startsWith("X-Consul-Index: "))?.slice(16);

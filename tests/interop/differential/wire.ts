@@ -3,7 +3,7 @@
  */
 import { connect } from "node:net";
 import { gunzipSync } from "node:zlib";
-import { patience } from "../../support/patience.ts";
+import { waitLimit } from "../../support/wait-limit.ts";
 
 export interface RequestHead {
   readonly method: string;
@@ -24,11 +24,11 @@ export interface Answer {
 /**
  * Sends bytes, and reads until the other side closes, or until nothing has followed for `wait` ms.
  */
-export function exchange(port: number, bytes: Uint8Array | string, wait = patience): Promise<Buffer> {
+export function exchange(port: number, bytes: Uint8Array | string, wait = waitLimit): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
     const socket = connect(port, "127.0.0.1", () => socket.write(bytes));
-    socket.setTimeout(patience, () => socket.destroy(new Error(`no answer within ${patience} ms`)));
+    socket.setTimeout(waitLimit, () => socket.destroy(new Error(`no answer within ${waitLimit} ms`)));
     socket.on("data", (chunk) => {
       chunks.push(chunk);
       socket.setTimeout(wait);

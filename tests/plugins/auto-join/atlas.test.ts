@@ -12,7 +12,7 @@ import { createHttpClient } from "../../../adapters/shared/http-client.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { FakeHost } from "../../support/fake-host.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { insist } from "../../support/patience.ts";
+import { insist } from "../../support/wait-limit.ts";
 import { constantRandom, settle, VirtualClock } from "../../support/virtual-clock.ts";
 
 const runtime = createRuntime({ logSink: () => {} });

@@ -11,7 +11,7 @@ import { aclConfig, managementSecret, tokenWith } from "../../support/acl.ts";
 import { autoEncryptConfigs } from "../../support/auto-encrypt.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { insist, patience } from "../../support/patience.ts";
+import { insist, waitLimit } from "../../support/wait-limit.ts";
 import { temporaryFolder } from "../../support/system.ts";
 
 const library = await import("@peculiar/x509");
@@ -50,7 +50,7 @@ async function signer() {
   const client = new RpcClient(createRuntime({}));
   const address = { host: "127.0.0.1", port: Number(agent.cluster.members("lan")[0]!.tags["port"]) };
   const call = (method: string, CSR = "", Token = token) =>
-    client.call(address, method, { Datacenter: "dc1", CSR, Token }, { timeout: patience });
+    client.call(address, method, { Datacenter: "dc1", CSR, Token }, { timeout: waitLimit });
   return { agent, call, [Symbol.asyncDispose]: () => client.close().then(() => agent.stop()) };
 }
 

@@ -12,7 +12,7 @@ import type { Command } from "../../../core/catalog/model/commands.ts";
 import { SnapshotWriter } from "../../../core/catalog/snapshot/writer.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { insist } from "../../support/patience.ts";
+import { insist } from "../../support/wait-limit.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
 const hour = 3_600_000;

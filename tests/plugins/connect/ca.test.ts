@@ -6,7 +6,7 @@ import { aclConfig, managementSecret, tokenWith } from "../../support/acl.ts";
 import { autoEncryptConfigs } from "../../support/auto-encrypt.ts";
 import { createAgent, createCluster } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { insist } from "../../support/patience.ts";
+import { insist } from "../../support/wait-limit.ts";
 import { connectOf } from "../../support/connect.ts";
 
 type Agent = Awaited<ReturnType<typeof createAgent>>;

@@ -2,7 +2,7 @@
 import { after, before } from "node:test";
 import { createAgent, createCluster } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { insist } from "../../support/patience.ts";
+import { insist } from "../../support/wait-limit.ts";
 
 const permissions = [{ Action: "allow", HTTP: { PathPrefix: "/v1", Methods: ["GET"] } }];
 

@@ -8,7 +8,7 @@ import { httpPlugin } from "../../../plugins/http/plugin.ts";
 import { aclConfig, managementSecret } from "../../support/acl.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { insist } from "../../support/patience.ts";
+import { insist } from "../../support/wait-limit.ts";
 
 describe("the RPC methods of Connect", () => {
   it("refuse unknown and anonymous callers, whatever the server's default token may do", async () => {

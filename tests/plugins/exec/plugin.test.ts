@@ -2,7 +2,7 @@
 import { metricSinks, type Plugin } from "../../../core/plugin/mod.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { insist } from "../../support/patience.ts";
+import { insist } from "../../support/wait-limit.ts";
 
 describe("an agent's plugins", () => {
   it("ignore a job of consul exec by default, and say so", async () => {

@@ -12,7 +12,7 @@ import { aclConfig, managementSecret, tokenWith } from "../../support/acl.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { joinCodesAt } from "../../support/join-codes.ts";
-import { insist } from "../../support/patience.ts";
+import { insist } from "../../support/wait-limit.ts";
 
 const canary = "ca9a2100-0000-4000-8000-000000000000";
 const recovery = "ca9a2100-0000-4000-8000-000000000001";

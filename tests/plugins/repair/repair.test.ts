@@ -4,7 +4,7 @@ import type { AgentHandle } from "../../../adapters/compose/embed.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { insist } from "../../support/patience.ts";
+import { insist } from "../../support/wait-limit.ts";
 import { type RepairApi, repairApi } from "../../../core/plugin/mod.ts";
 
 const encrypt = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { insist } from "../../support/patience.ts";
+import { insist } from "../../support/wait-limit.ts";
 import { request, root, run } from "../../support/program.ts";
 import { bundleWorker, deploy, token } from "./deployment.ts";
 

@@ -1,6 +1,6 @@
 /** The object's storage fails, its clients give up, and its state is large. */
 import { assert, describe, it } from "../../support/harness.ts";
-import { insist } from "../../support/patience.ts";
+import { insist } from "../../support/wait-limit.ts";
 import { bundleWorker, deploy } from "./deployment.ts";
 
 /** After `/full/TABLE`, that table takes no rows. `/impatient/PATH` gives its request up. */

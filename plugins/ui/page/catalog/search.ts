@@ -53,17 +53,17 @@ function fits(value: string, [first = "", ...pieces]: readonly string[]): boolea
   return value.startsWith(first) && value.slice(at).endsWith(last);
 }
 
-const slipsMax = 2;
+const distanceMax = 2;
 const typedLengthMax = 40;
 
 /** The name that the fewest typos turn into `typed`, if any is near. */
 export function nearest(typed: string, names: readonly string[]): string | undefined {
-  if (typed.length > typedLengthMax || typed.length <= slipsMax) return undefined;
+  if (typed.length > typedLengthMax || typed.length <= distanceMax) return undefined;
   let best: string | undefined;
-  let least = slipsMax + 1;
+  let least = distanceMax + 1;
   for (const name of names) {
-    const slips = Math.abs(name.length - typed.length) < least ? editDistance(typed.toLowerCase(), name.toLowerCase()) : least;
-    if (slips < least) [best, least] = [name, slips];
+    const distance = Math.abs(name.length - typed.length) < least ? editDistance(typed.toLowerCase(), name.toLowerCase()) : least;
+    if (distance < least) [best, least] = [name, distance];
   }
   return best;
 }

@@ -30,7 +30,7 @@ export function Modal({ label, children }: { label: string; children: ComponentC
   return (
     <dialog
       ref={element}
-      class="veil"
+      class="backdrop"
       aria-label={label}
       onCancel={closeDialog}
       onPointerDown={({ target }) => target === element.current && closeDialog()}

@@ -4,7 +4,7 @@ import { settings } from "../base/settings.ts";
 import { minute } from "../base/time.ts";
 import { visible } from "../base/words.ts";
 import { Button, Icon } from "../parts/parts.ts";
-import { type Right, rightsMax, useLacking } from "../sign-in/access.ts";
+import { type Permission, permissionsMax, useLacking } from "../sign-in/access.ts";
 import { readBounded } from "../kv/store/bounded.ts";
 import { askWorker } from "../kv/worker/client.ts";
 import { t } from "./words.ts";
@@ -17,8 +17,8 @@ const deeds = [
   ["changeKeys", "write", "key"],
   ["operate", "read", "operator"],
 ] as const;
-const generalRights = deeds.flatMap(([, Access, ...resources]) => resources.map((Resource): Right => ({ Resource, Access })));
-const foldersMax = Math.floor((rightsMax - generalRights.length) / 2);
+const generalPermissions = deeds.flatMap(([, Access, ...resources]) => resources.map((Resource): Permission => ({ Resource, Access })));
+const foldersMax = Math.floor((permissionsMax - generalPermissions.length) / 2);
 
 export function Token() {
   const { data, error } = useLive<{ AccessorID: string; Description: string }>("acl/token/self", { every: minute });
@@ -37,7 +37,7 @@ export function Token() {
         </a>
         {isSignedIn && <Button onClick={() => (settings.token.value = "")}>{t.signOut}</Button>}
       </div>
-      <Rights />
+      <Permissions />
     </div>
   );
 }
@@ -46,12 +46,12 @@ const readFolders = async (response: Response) =>
   askWorker("pickFolders", { json: await readBounded(response), count: foldersMax });
 
 /** A token may not read its own rules, so the page asks about each action and each top folder. */
-function Rights() {
+function Permissions() {
   const top = useLive("kv/", { query: { keys: true, separator: "/" }, read: readFolders, every: minute });
   const folders = top.data ?? [];
-  const keyRights = generalRights.filter(({ Resource }) => Resource === "key");
+  const keyRights = generalPermissions.filter(({ Resource }) => Resource === "key");
   const lacking = useLacking([
-    ...generalRights,
+    ...generalPermissions,
     ...folders.flatMap((Segment) => keyRights.map((right) => ({ ...right, Segment }))),
   ]);
   if (!lacking) return null;
@@ -74,7 +74,7 @@ function Deed({
   folders,
 }: {
   deed: (typeof deeds)[number];
-  lacking: readonly Right[];
+  lacking: readonly Permission[];
   folders: readonly string[];
 }) {
   const [name, access, ...resources] = deed;

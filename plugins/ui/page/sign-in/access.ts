@@ -3,7 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import { agentLost, scope } from "../base/agent.ts";
 import { call, statusOf } from "../base/api.ts";
 
-export interface Right {
+export interface Permission {
   readonly Resource: "service" | "node" | "key" | "session" | "operator" | "acl";
   readonly Access: "read" | "write";
   /** A name. Without one, the question is about the empty prefix. */
@@ -11,18 +11,18 @@ export interface Right {
 }
 
 /** Consul answers at most this many questions at once. */
-export const rightsMax = 64;
+export const permissionsMax = 64;
 
 /** The permissions that the token lacks. Undefined while loading; null if the agent cannot tell. */
-export function useLacking(rights: readonly Right[]): readonly Right[] | null | undefined {
-  const body = JSON.stringify(rights);
+export function useLacking(permissions: readonly Permission[]): readonly Permission[] | null | undefined {
+  const body = JSON.stringify(permissions);
   const question = scope.value + body;
-  const [answer, setAnswer] = useState<{ question: string; lacking: readonly Right[] | null }>();
+  const [answer, setAnswer] = useState<{ question: string; lacking: readonly Permission[] | null }>();
   useEffect(() => {
     const stop = new AbortController();
-    void call<(Right & { Allow: boolean })[]>("POST", "internal/acl/authorize", { body })
+    void call<(Permission & { Allow: boolean })[]>("POST", "internal/acl/authorize", { body })
       .then((verdicts) => verdicts.filter(({ Allow }) => !Allow))
-      .catch((error) => (statusOf(error) === 403 && /ACL/.test(error.message) ? rights : null))
+      .catch((error) => (statusOf(error) === 403 && /ACL/.test(error.message) ? permissions : null))
       .then((lacking) => stop.signal.aborted || setAnswer({ question, lacking }));
     return () => stop.abort();
   }, [question, agentLost.value]);
@@ -30,7 +30,7 @@ export function useLacking(rights: readonly Right[]): readonly Right[] | null | 
 }
 
 /** Consul filters lists silently. True means that an empty list of this resource proves nothing. */
-export function useDenied(Resource: Right["Resource"], Access: Right["Access"] = "read"): boolean | undefined {
+export function useDenied(Resource: Permission["Resource"], Access: Permission["Access"] = "read"): boolean | undefined {
   const lacking = useLacking([{ Resource, Access }]);
   return lacking === undefined ? undefined : Boolean(lacking?.length);
 }

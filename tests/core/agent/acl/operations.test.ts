@@ -12,9 +12,9 @@ import { aclConfig, managementSecret, tokenWith } from "../../../support/acl.ts"
 import { aclApi } from "../../../support/acl-api.ts";
 import { createAgent, createCluster } from "../../../support/embedded.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
-import { patience } from "../../../support/patience.ts";
+import { waitLimit } from "../../../support/wait-limit.ts";
 import { servedCatalog } from "../../endpoints/rpc-pair.ts";
-import { leftOutHandlers } from "../../../../core/endpoints/endpoints.ts";
+import { unsupportedHandlers } from "../../../../core/endpoints/endpoints.ts";
 
 const encrypt = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
 const denied = { code: "permission-denied" };
@@ -28,7 +28,7 @@ const further = [
 ];
 
 async function builtMethods(): Promise<readonly string[]> {
-  const leftOut = new Map(leftOutHandlers);
+  const leftOut = new Map(unsupportedHandlers);
   return [...[...(await servedCatalog()).handlers.keys()].filter((method) => !leftOut.has(method)), ...further];
 }
 
@@ -83,7 +83,7 @@ describe("a server whose default token may do everything", () => {
   it("lends that token to no caller of its port", async () => {
     for (const method of (await builtMethods()).filter((name) => name.startsWith("Operator.") || further.includes(name)))
       await assert.rejects(rpc.call(port(), method, { Datacenter: "dc1" }), /anonymous token lacks/, method);
-    const connect = () => ports.streams.connect(port(), { timeout: patience });
+    const connect = () => ports.streams.connect(port(), { timeout: waitLimit });
     const request = { datacenter: "", stale: true, token: "" };
     await assert.rejects(fetchSnapshot(await connect(), request), denied);
     await assert.rejects(pushSnapshot(await connect(), request, new Uint8Array(9)), denied);

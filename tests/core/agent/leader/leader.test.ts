@@ -4,7 +4,7 @@ import type { Command, CommandResult } from "../../../../core/catalog/model/comm
 import { AgentError } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { registration } from "../../../support/registration.ts";
-import { leaderDuties } from "../../../support/leader.ts";
+import { createLeader } from "../../../support/leader.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 
 function world() {
@@ -23,7 +23,7 @@ function world() {
     leader.onApplied(command, result);
     return result;
   };
-  const { duties: leader, sessions } = leaderDuties({
+  const { leader: leader, sessions } = createLeader({
     clock,
     catalog,
     write,

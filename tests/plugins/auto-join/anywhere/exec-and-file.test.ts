@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
-import { insist } from "../../../support/patience.ts";
+import { insist } from "../../../support/wait-limit.ts";
 import { run, temporaryFolder } from "../../../support/system.ts";
 import { find, play, threeJoin, together } from "./scene.ts";
 

@@ -7,7 +7,7 @@ import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { openSource } from "../../../../plugins/auto-join/source.ts";
 import { createAgent } from "../../../support/embedded.ts";
 import { it } from "../../../support/harness.ts";
-import { insist } from "../../../support/patience.ts";
+import { insist } from "../../../support/wait-limit.ts";
 
 export const runtime = ("Bun" in globalThis ? onBun : "Deno" in globalThis ? onDeno : onNode)({ logSink: () => {} });
 

@@ -6,7 +6,7 @@ import { utf8 } from "../../../../core/types/bytes.ts";
 import { openSource } from "../../../../plugins/auto-join/source.ts";
 import { freePorts } from "../../../support/free-ports.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
-import { insist } from "../../../support/patience.ts";
+import { insist } from "../../../support/wait-limit.ts";
 import { missingProgram } from "../../../support/system.ts";
 import { find, play, runtime, type Scene, threeJoin } from "./scene.ts";
 

@@ -36,7 +36,7 @@ function ephemeralRange(): readonly [low: number, high: number] {
   }
 }
 
-export interface OwnGround {
+export interface PortRange {
   /** A number from 0 to 99 that no other running process has. */
   readonly number: number;
   /** For example "127.20": all addresses that begin with it belong to this process. */
@@ -47,7 +47,7 @@ export interface OwnGround {
 }
 
 /** Reserves further resources at each call, until there are none left. */
-export async function claimGround(): Promise<OwnGround> {
+export async function claimPortRange(): Promise<PortRange> {
   for (let tried = 0; tried < plots; tried++) {
     const number = (process.pid + tried) % plots;
     const hold = portFirst + number * portsEach;
@@ -66,10 +66,10 @@ function claimed(port: number): Promise<boolean> {
   });
 }
 
-let first: Promise<OwnGround> | undefined;
+let first: Promise<PortRange> | undefined;
 
 /** The resources of this process, the same at each call. */
-export function ownGround(): Promise<OwnGround> {
-  first ??= claimGround();
+export function ownPortRange(): Promise<PortRange> {
+  first ??= claimPortRange();
   return first;
 }

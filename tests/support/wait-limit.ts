@@ -3,7 +3,7 @@
  * machine needs, even if it is starved and is paused for seconds now and then. It measures
  * nothing, and no test takes longer because of it.
  */
-export const patience = 180_000;
+export const waitLimit = 180_000;
 /** Pause between two attempts if the first one returned at once. */
 const breath = 50;
 
@@ -14,15 +14,15 @@ const breath = 50;
 export async function insist<Outcome>(
   act: () => Promise<Outcome>,
   holds: (outcome: Outcome) => boolean,
-  tell: (outcome: Outcome) => string = (outcome) => JSON.stringify(outcome),
+  describe: (outcome: Outcome) => string = (outcome) => JSON.stringify(outcome),
 ): Promise<Outcome> {
-  const deadline = performance.now() + patience;
+  const deadline = performance.now() + waitLimit;
   for (;;) {
     const asked = performance.now();
     const outcome = await act();
     if (holds(outcome)) return outcome;
     const now = performance.now();
-    if (now > deadline) throw new Error(`it stayed ${tell(outcome)}`);
+    if (now > deadline) throw new Error(`it stayed ${describe(outcome)}`);
     if (now - asked < breath) await new Promise((resolve) => setTimeout(resolve, breath));
   }
 }
