@@ -10,8 +10,8 @@ const signsPerPeriod = 3;
 type ManagedHost = Pick<Host, "notifyServiceManager" | "env" | "pid">;
 
 /**
- * Tells systemd how far the agent is, for units with `Type=notify`. Such a unit has started when
- * the agent runs and has joined the others that its configuration names. Signs of life for
+ * Reports the state of the agent to systemd, for units with `Type=notify`. Such a unit has started
+ * when the agent runs and has joined the others that its configuration names. Signs of life for
  * `WatchdogSec=` show only that the thread turns: a restart would not mend a missing leader.
  */
 export class ServiceStates {

@@ -16,6 +16,7 @@ export class SqlAlarms implements Alarms {
   constructor(storage: SqlStorage) {
     this.#storage = storage;
     this.#sql = storage.sql;
+    // Deployed objects have their alarms in a table of this name.
     this.#sql.exec("CREATE TABLE IF NOT EXISTS agenda (name TEXT PRIMARY KEY, due REAL, item TEXT) WITHOUT ROWID");
     this.#sql.exec("CREATE INDEX IF NOT EXISTS agenda_by_due ON agenda (due)");
   }

@@ -2,8 +2,8 @@ import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
 import type { Shortages } from "./shortage.ts";
 
 /**
- * Assumed maximum number of file descriptors where the system does not tell. Node and Deno raise
- * the limit of the process as far as they may.
+ * Assumed maximum number of file descriptors where the system does not report it. Node and Deno
+ * raise the limit of the process as far as they may.
  */
 const descriptorsAssumed = 8192;
 /** Most descriptors that are kept back for the agent's own work. */

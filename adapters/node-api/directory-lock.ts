@@ -10,7 +10,7 @@
  *
  * The process id alone does not tell whether the holder is alive, because after a reboot or in a
  * container another process may have the same id. So the file also has the time at which the
- * process started, where the system tells it (Linux). Ids from another PID namespace mean nothing
+ * process started, where the system reports it (Linux). Ids from another PID namespace mean nothing
  * here. That is the case for another container, and for this one before it was restarted. Then the
  * beacon decides (liveness-socket.ts). It also decides where Deno's permissions hide other
  * processes.
@@ -246,7 +246,7 @@ function hasEnded(pid: number): boolean {
 
 /**
  * The fields of /proc/PID/stat from the third on. Undefined if the process is gone or the system
- * does not tell.
+ * does not report it.
  */
 function statOf(pid: number): readonly string[] | undefined {
   const stat = optionalText(`/proc/${pid}/stat`);
@@ -256,7 +256,7 @@ function statOf(pid: number): readonly string[] | undefined {
 
 /**
  * When a process started, as a text that differs between any two processes with the same id.
- * Undefined if the process is gone or the system does not tell.
+ * Undefined if the process is gone or the system does not report it.
  */
 function startOf(pid: number): string | undefined {
   const ticks = statOf(pid)?.[19];
@@ -264,7 +264,7 @@ function startOf(pid: number): string | undefined {
   return ticks === undefined || boot === undefined ? undefined : `${boot}:${ticks}`;
 }
 
-/** The PID namespace of this process. Undefined if the system does not tell. */
+/** The PID namespace of this process. Undefined if the system does not report it. */
 function namespace(): string | undefined {
   return ifReadable("/proc/self/ns/pid", (path) => readlinkSync(path));
 }

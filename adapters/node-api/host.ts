@@ -116,7 +116,7 @@ const endBy: Host["endBy"] = (signal) => {
 /** Shells show this code for a program that SIGPIPE has ended. */
 const brokenPipeCode = 141;
 
-/** A reader that is gone knows what it has read. A full disk must be told of. */
+/** A reader that is gone knows what it has read. A full disk must be reported. */
 function codeOfLostOutput(clock: Clock, fault: Error): number {
   if (errnoOf(fault) === "EPIPE") return brokenPipeCode;
   writeAll(clock, 2, utf8(`consul: the output is incomplete: ${goText(fault)}\n`));

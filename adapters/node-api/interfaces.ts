@@ -4,7 +4,7 @@ import { optionalText } from "./permissions.ts";
 
 const os = builtin<typeof import("node:os")>("node:os");
 
-/** The addresses of all interfaces that are up. The runtimes do not tell of others. */
+/** The addresses of all interfaces that are up. The runtimes do not report others. */
 export function interfaces(): readonly NetworkAddress[] {
   const outward = defaultInterface();
   return Object.entries(os().networkInterfaces()).flatMap(([name, addresses]) =>

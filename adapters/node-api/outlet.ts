@@ -21,7 +21,7 @@ export interface OutletOptions {
    * processes that share it. Returns whether it could.
    */
   unblock?(descriptor: OutputDescriptor): boolean;
-  /** Whether the runtime fails to tell how many bytes a write has taken if it took only some. */
+  /** Whether the runtime fails to report how many bytes a write has taken if it took only some. */
   readonly hidesPartialWrites?: boolean;
   /** Whether the process can only exit when no thread is writing. Default: no. */
   readonly exitWaitsForThreads?: boolean;

@@ -11,7 +11,7 @@ const firstPause: Millis = 10;
 const longestPause: Millis = 500;
 /** Most time that something waits for a shortage to pass. */
 const retryTimeout: Millis = 60_000;
-/** At most this often, the log tells of the same kind of shortage. */
+/** At most this often, the same kind of shortage is logged. */
 const logInterval: Millis = 60_000;
 
 /** Whether this process can open no further file at the moment. */

@@ -18,7 +18,7 @@ export interface HttpClientOptions {
   readonly tls: Pick<Tls, "wrap">;
   readonly proxies: ProxyChoice;
   /**
-   * Like `Streams.connect`, and also to a Unix socket. The caller cancels after `patience`, which
+   * Like `Streams.connect`, and also to a Unix socket. The caller cancels after its timeout, which
    * the addresses of a name share.
    */
   connect(

@@ -29,8 +29,8 @@ export interface LogFileOptions {
   readonly host: Pick<Host, "writeFile" | "appendFile" | "removeFile" | "readDirectory">;
   readonly clock: Pick<Clock, "wall" | "monotonic">;
   /**
-   * Words the line that tells how many lines are missing, because the disk did not keep up or could
-   * not be written.
+   * Formats the line that says how many lines are missing, because the disk did not keep up or
+   * could not be written.
    */
   readonly missing: (lines: number) => string;
   /**

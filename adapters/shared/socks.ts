@@ -53,7 +53,7 @@ export async function askSocksProxy(stream: ByteStream, to: Address, credentials
   stream.write(concat([Uint8Array.of(version, connect, 0, ...kind), host, Uint8Array.of(to.port >> 8, to.port & 255)]));
   const [, reply = 1, , bound] = await reader.exactly(4);
   if (reply !== 0) throw fail(refusals[reply] ?? `unknown code: ${reply}`);
-  // The proxy also tells its own address. Nobody needs it, but it stands before the server's bytes.
+  // The proxy also sends its own address. Nobody needs it, but it stands before the server's bytes.
   const length = bound === name ? ((await reader.exactly(1))[0] as number) : bound === ipv6 ? 16 : 4;
   await reader.exactly(length + 2);
 }

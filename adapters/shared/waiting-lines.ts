@@ -2,7 +2,7 @@
 export interface TakenLines {
   readonly lines: readonly string[];
   /**
-   * How many lines are lost if these cannot be written. A line that tells of missing ones counts
+   * How many lines are lost if these cannot be written. A line that reports missing ones counts
    * for all of them.
    */
   readonly count: number;
@@ -10,7 +10,7 @@ export interface TakenLines {
 
 /**
  * Lines that wait, up to a limit of characters. Further ones are dropped and counted. A line in
- * their place tells how many are missing.
+ * their place says how many are missing.
  */
 export class LineQueue {
   readonly #charactersMax: number;

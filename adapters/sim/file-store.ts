@@ -77,7 +77,7 @@ export class SimFileStore implements FileStore {
       await before;
       await change(name);
     })();
-    const settled = done.catch(() => undefined); // told to its own caller
+    const settled = done.catch(() => undefined); // reported to its own caller
     this.#pending.set(name, settled);
     await settled;
     if (this.#pending.get(name) === settled) this.#pending.delete(name);

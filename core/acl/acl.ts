@@ -4,20 +4,20 @@
  *   secret ──hash──► token ──► roles, policies, identities ──► rules ──► Access ──► allowed or not
  *                    └────── Grants, in the catalog ──────┘              └ shared by equal permissions
  *
- * The agent that holds a thing guards it: a server its catalog, and each agent its own services,
- * checks and controls. An agent passes a secret on to servers only.
+ * The agent that holds a thing enforces the ACLs on it: a server on its catalog, and each agent on
+ * its own services, checks and controls. An agent passes a secret on to servers only.
  *
  * Invariants
  * - Nothing is allowed that could not be checked, unless `down_policy` is "allow".
  * - Two `Authorizer` with the same `id` decide alike, so their callers may share answers.
  * - Errors, logs and metrics name a token by its accessor, never by its secret.
  *
- *   authorizer.ts   permissions and decisions      denial.ts   the errors      secrets.ts   hashing
- *   rules.ts    text to rules
- *   grants.ts   the rules of a token           templates.ts   identities and templated policies
- *   compile.ts  rules to an Access             rule-index.ts  the rule for a name      tokens.ts   new tokens
- *   join-code.ts  the text of a join code      join-code-exchange.ts   how it is redeemed
- *   denials.ts  the latest denials, for `consul acl suggest`
+ *   rules.ts, compile.ts           text to rules, and rules to an Authorizer
+ *   authorizer.ts, rule-index.ts   permissions and decisions, and the rule for a name
+ *   grants.ts, templates.ts        the rules of a token, its identities and templated policies
+ *   tokens.ts, secrets.ts          new tokens, and hashing
+ *   denial.ts, denials.ts          the errors, and the latest of them for `consul acl suggest`
+ *   join-code*.ts                  the text of a join code, and how it is redeemed
  */
 import type { Grants } from "../catalog/model/acl-records.ts";
 import { type Authorizer, unrestricted } from "./authorizer.ts";

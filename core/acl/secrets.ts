@@ -1,4 +1,4 @@
-/** Finds and compares secrets so that the time taken tells nothing about them. */
+/** Finds and compares secrets so that the time taken reveals nothing about them. */
 import type { Crypto } from "../ports/crypto.ts";
 import { toHex, utf8 } from "../types/bytes.ts";
 

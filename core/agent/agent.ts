@@ -9,9 +9,13 @@
  *   new ──start()──► running ──leave()──► left ──stop()──► stopped
  *                       └──────────────── stop() ────────────┘
  *
- *   local/    what was registered here        checks/    is it healthy        events/   small messages to all
- *   members/  gossip                          server/ or client/  the role    leader/, bootstrap/  parts of a server
- *   cache/  answers kept in memory
+ *   server/, client/      the two roles; role.ts is what they share
+ *   leader/, bootstrap/   a server's leader routines, and its first Raft configuration
+ *   members/              gossip
+ *   local/, checks/       the services and checks of this agent, and running the checks
+ *   acl/                  ACL enforcement
+ *   cache/, events/       the agent cache, and user events
+ *   extension.ts          `proconsul/server`, for plugins that extend a server
  *
  * The agent never looks for a runtime. Every port is a constructor argument, so the simulator runs
  * this same file.
@@ -200,7 +204,7 @@ export class Agent implements AgentApi {
   }
 
   /**
-   * Returns the addresses on which a surface listens: "http", "dns", "serf_lan", "serf_wan",
+   * Returns the addresses on which a listener is bound: "http", "dns", "serf_lan", "serf_wan",
    * "server".
    */
   addresses(listener: string): readonly ListenAddress[] {

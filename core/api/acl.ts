@@ -1,4 +1,4 @@
-/** The rights of callers, and the tokens with which the agent itself calls. */
+/** The permissions of callers, and the tokens with which the agent itself calls. */
 import type { Permission } from "../acl/authorizer.ts";
 import { anybody, type Caller } from "../acl/acl.ts";
 import type { AgentTokenKind } from "../config/acl.ts";
@@ -33,7 +33,7 @@ export const withoutAcls: AclApi = {
   watch: () => () => {},
 };
 
-/** Runs `wait`, and cancels it when the request is cancelled or the caller's rights change. */
+/** Runs `wait`, and cancels it when the request is cancelled or the caller's permissions change. */
 export async function whilePermissionsLast(
   acl: AclApi,
   request: { readonly cancel?: Cancel },

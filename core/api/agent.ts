@@ -6,11 +6,11 @@
  *   cache.ts     answers that this agent keeps in memory
  *   local.ts     this agent's own services and checks
  *   cluster.ts   members, joining, leaving, the leader
- *   acl.ts       the rights of callers, and the agent's own tokens
- *   admit.ts · local-access.ts · remote-datacenter.ts   the checks of tokens outside the store
- *   prepared-queries.ts   the rules of prepared queries
+ *   acl.ts       the permissions of callers, and the agent's own tokens
  *   changes.ts   the stream of changes
- *   events.ts · archive.ts · keyring.ts · autopilot.ts · repair.ts
+ *
+ * admit.ts, local-access.ts and remote-datacenter.ts check tokens outside the store. Each other file
+ * has the types and rules of the feature that it is named after.
  */
 import type { StringMap } from "../types/json.ts";
 import type { Change } from "../catalog/model/changes.ts";
@@ -34,7 +34,7 @@ export interface AgentApi {
   readonly nodeId: string;
   readonly version: string;
   /**
-   * Returns the addresses on which a surface listens: "http", "https", "dns", "dns_tls",
+   * Returns the addresses on which a listener is bound: "http", "https", "dns", "dns_tls",
    * "serf_lan", "serf_wan", "server". Empty if it does not listen.
    */
   addresses(listener: string): readonly ListenAddress[];

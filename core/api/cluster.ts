@@ -9,7 +9,7 @@ import type { ListenAddress } from "../config/config.ts";
 export { type Accusation, type AccusationCause, type Evidence, noEvidence } from "../serf/evidence.ts";
 export type { Member } from "../serf/member.ts";
 
-/** One server of the Raft group. */
+/** One server of the Raft cluster. */
 export interface RaftPeer {
   readonly id: string;
   /** The name of the server, or "(unknown)" if gossip does not know it. */

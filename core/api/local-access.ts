@@ -13,7 +13,7 @@ import { permissionsForService } from "../acl/operations.ts";
 type Holder = Pick<AgentApi, "local" | "config">;
 type Action = "read" | "write";
 
-/** Demands the permissions now, so that strangers do not queue, and again through the result. */
+/** Demands the permissions now, so that unauthorized callers do not queue, and again through the result. */
 export function permitFor(
   { acl, config }: Pick<AgentApi, "acl" | "config">,
   caller: Caller,

@@ -6,7 +6,7 @@ type Part = string | boolean;
 
 /**
  * Two reads have the same key only if they ask the same query of the same datacenter, with the same
- * consistency, and render the answer in the same way. The store adds the reader's rights.
+ * consistency, and render the answer in the same way. The store adds the reader's permissions.
  *
  * `rendering` names the function that renders, and lists everything it depends on besides the
  * answer: for example `["http", "/v1/kv/", "raw"]`.

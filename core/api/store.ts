@@ -74,7 +74,7 @@ export interface StoreApi {
 
   /**
    * Reads and renders once for many callers. All callers with the same `key` (read-key.ts) and
-   * the same rights get the same `Rendered`, which is made once per change. If `blocking` asks for
+   * the same permissions get the same `Rendered`, which is made once per change. If `blocking` asks for
    * it, the read waits. All waiting reads of one key cost one evaluation per change, and each of
    * them costs a few hundred bytes.
    */
@@ -108,7 +108,7 @@ export interface SharedRead<Kind extends QueryKind, Rendered extends object> {
   readonly key: string;
   readonly query: QueryOf<Kind>;
   readonly options: ReadOptions;
-  /** Only the guard sets this. */
+  /** Only the ACL store sets this. */
   readonly view?: CatalogView | undefined;
   readonly render: (answer: Answers[Kind], meta: ReadMeta) => Rendered;
   /**
@@ -122,7 +122,7 @@ export interface SharedRead<Kind extends QueryKind, Rendered extends object> {
   ) => Generator<undefined, Rendered, undefined>;
 }
 
-/** The catalog as readers with certain rights see it. The methods are those of the catalog. */
+/** The catalog as readers with certain permissions see it. The methods are those of the catalog. */
 export interface CatalogView {
   /** Sets the keys of its shared reads apart from all others. */
   readonly keyPrefix: string;

@@ -86,7 +86,7 @@ export class Archives {
     try {
       // This read proves that the server still leads, and that its catalog holds every write that
       // was acknowledged before. Its result does not matter. The leader's lease would not be
-      // enough: a leader that was just cut off from its group could save an outdated state.
+      // enough: a leader that was just cut off from its cluster could save an outdated state.
       if (!stale) await store.read<"kvGet">({ kind: "kvGet", key: "" }, { consistency: "consistent" });
       // There is no `await` between the two snapshots, so they hold the same state and produce the
       // same bytes.

@@ -20,11 +20,14 @@
  * - Each lock has one holder, and the holder is a session that exists.
  * - Each check with a service and each session names a node that exists.
  *
- * The files of this folder: catalog (applying commands), nodes, services, checks, sessions, kv,
- * txn, coordinates, autopilot, join-codes, acl, routing (commands), definitions (queries), filter*
- * (expressions), watch (waiting for changes), snapshot (the state as bytes), restoring (an
- * operator's snapshot that arrives through the log), changes (the change history), sight,
- * preconditions, departures (for ACLs). Tests: tests/core/catalog, tests/cases/catalog.
+ *   model/      records, commands, queries and their validation
+ *   filter/     filter expressions
+ *   tables/     the state, its watches and the change history
+ *   apply/      the effects of commands
+ *   query/      the answers to queries
+ *   snapshot/   the state as bytes, and restoring it
+ *
+ * Tests: tests/core/catalog, tests/cases/catalog.
  */
 import type { JoinCodeRecord } from "./model/join-code-records.ts";
 import { AgentError, assert } from "../types/errors.ts";
@@ -200,7 +203,7 @@ export class Catalog {
     const parts = splitCommand(this.#tables, command);
     if (command.premises === undefined || parts.length === 0) return parts;
     const rows = new RecordingRows(this.rows);
-    return preconditionsHold(command, rows) ? parts.map((part) => ({ ...part, premises: rows.premises })) : [];
+    return preconditionsHold(command, rows) ? parts.map((part) => ({ ...part, premises: rows.preconditions })) : [];
   }
 
   /**
@@ -335,8 +338,9 @@ export class Catalog {
 
   /**
    * Answers a query from the current state. Throws `rejected` with Consul's text for an invalid
-   * filter or session ID. The first overload infers the answer's type from the query. `sight`
-   * narrows the lists of keys, nodes, services, checks, sessions, coordinates and changes.
+   * filter or session ID. The first overload infers the answer's type from the query.
+   * `resultFilter` narrows the lists of keys, nodes, services, checks, sessions, coordinates and
+   * changes.
    */
   evaluate<Kind extends QueryKind>(
     query: { readonly kind: Kind } & QueryOf<Kind>,

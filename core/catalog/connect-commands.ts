@@ -1,7 +1,7 @@
 /**
- * The records that say how callers find and reach services: prepared-queries.ts,
- * config-entries.ts, intentions.ts and connect-ca.ts. The proposer validates a record by itself.
- * These files check that it fits the others.
+ * The commands for the records that say how callers find and reach services. The proposer validates
+ * a record by itself. prepared-queries.ts, config-entries.ts, intentions.ts and connect-ca.ts in
+ * apply/ check that it fits the others.
  */
 import { unreachable } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";

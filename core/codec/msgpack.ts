@@ -180,7 +180,7 @@ export function decodeAll(bytes: Bytes): readonly Value[] {
   return values;
 }
 
-/** Decodes the value that starts at `from`, and tells where it ends. Throws `Malformed`. */
+/** Decodes the value that starts at `from`, and returns where it ends. Throws `Malformed`. */
 export function decodeFirst(
   bytes: Bytes,
   from: number,

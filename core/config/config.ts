@@ -34,7 +34,7 @@ export interface AgentConfig {
    * and expect the features of that release.
    */
   readonly reportedVersion: string;
-  /** The version of Consul's protocol that this agent tells others it speaks: 2 or 3. */
+  /** The version of Consul's protocol that this agent advertises: 2 or 3. */
   readonly protocol: number;
   /** Undefined if all state stays in memory: in dev mode, and in some embedded agents. */
   readonly dataDir: string | undefined;
@@ -295,8 +295,8 @@ export interface TelemetryConfig {
 }
 
 /**
- * How the leader manages the servers of its group (autopilot). The first leader of a group writes
- * these settings into the Raft log.
+ * How the leader manages the servers of its cluster (autopilot). The first leader of a cluster
+ * writes these settings into the Raft log.
  */
 interface AutopilotConfig {
   readonly cleanupDeadServers: boolean;

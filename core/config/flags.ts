@@ -35,8 +35,8 @@ const sourceFlag = undefined;
 
 // biome-ignore format: a table reads best with one row per line
 const rows: readonly Row[] = [
-  ["advertise", "string", "advertise_addr", "The address other agents are told to reach this one at."],
-  ["advertise-wan", "string", "advertise_addr_wan", "The address told to agents of other datacenters, if it is another one than -advertise."],
+  ["advertise", "string", "advertise_addr", "The address at which other agents reach this one."],
+  ["advertise-wan", "string", "advertise_addr_wan", "The address advertised to agents of other datacenters, if it is another one than -advertise."],
   ["allow-write-http-from", "list", "http_config.allow_write_http_from", "A network (CIDR) from which HTTP requests that change something are accepted. May be given several times."],
   ["alt-domain", "string", "alt_domain", "A second domain that the DNS interface answers for."],
   ["atlas", "string", "atlas_infrastructure", "The name under which agents meet with -atlas-join, such as me/infrastructure."],

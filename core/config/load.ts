@@ -3,8 +3,11 @@
  * {@link AgentConfig}.
  *
  *   built-in defaults ─▶ -dev defaults ─▶ list flags ─▶ files and directories, as given ─▶ other flags ─▶ -hcl fragments ─▶ fixed values
- *        each source:  text ── core/hcl, core/go/json.ts ──▶ values ── decode.ts (keys.ts) ──▶ settings
- *        all together: ── merge.ts ──▶ settings ── build.ts ──▶ AgentConfig ── validate.ts, unsupported.ts ──▶ accepted
+ *        each source:  text ── core/hcl, core/go/json.ts ──▶ values ── schema/decode.ts ──▶ settings
+ *        all together: ── schema/merge.ts ──▶ settings ── build.ts ──▶ AgentConfig ── validate.ts ──▶ accepted
+ *
+ *   schema/      the keys, their defaults, and those that are unsupported
+ *   addresses/   go-sockaddr templates, and the choice of an address
  *
  * Sources are merged in that order: lists are concatenated, maps are merged by key, and of single
  * values the last one wins. The order and the error texts are those of Consul 1.8. The scripts in

@@ -27,7 +27,7 @@ export interface CoordinateServer extends HandlerContext {
   /** Collects the coordinates that agents of this datacenter send. */
   readonly coordinates: CoordinateBatch;
   /**
-   * With ACLs: checks each coordinate, so that the batch can be written to a store without guard.
+   * With ACLs: checks each coordinate, so that the batch can be written to the store without an ACL check.
    */
   readonly aclStore?: (Permits & Pick<HandlerContext, "store">) | undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * Operator.Raft…: the group of servers that agree on one log. Autopilot, which looks after that
- * group, is in autopilot.ts.
+ * Operator.Raft…: the servers that agree on one log. Autopilot, which looks after
+ * them, is in autopilot.ts.
  */
 import type { ClusterApi, RaftPeer } from "../api/cluster.ts";
 import { Fields } from "../codec/fields.ts";

@@ -45,7 +45,7 @@ export type GoFields = Readonly<Record<string, GoType>>;
  */
 export type LaterFields = Readonly<Record<string, LaterField>>;
 interface LaterField {
-  /** Tells why the field is refused. It follows Go's text for an unknown field. */
+  /** Says why the field is refused. It follows Go's text for an unknown field. */
   readonly refusal?: string;
   /** A text that asks for nothing, besides the empty one. */
   readonly neutral?: string;

@@ -1,7 +1,7 @@
 /**
  * The connection that this server opens to one other server, and keeps open.
  *
- *            ┌────────── ended, and a new attempt was refused: its process is gone (told once)
+ *            ┌────────── ended, and a new attempt was refused: its process is gone (reported once)
  *            ▼                                                         │
  *   waiting ──backoff over, or it called us──► dialing ─handshake─► open
  *            ◄──────────── failed ─────────────┘                       │

@@ -196,7 +196,7 @@ export class Locator {
       timer = clock.after(probeTimeout, () => stream.abort(probeEnded()));
       this.#judge(at, await greet(stream, new FrameReader(stream), hello()));
     } catch {
-      // The server is not there. Anybody can cause such a probe, so the log does not tell.
+      // The server is not there. Anybody can cause such a probe, so it is not logged.
     } finally {
       timer?.cancel();
       this.#probes.get(key)?.abort(probeEnded());

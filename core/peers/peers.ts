@@ -1,12 +1,12 @@
 /**
- * Connections between the servers of one group, on the server port: one in each direction between
+ * Connections between the servers of one cluster, on the server port: one in each direction between
  * any two.
  *
  *   this server ──link.ts: messages, requests, pings──► peer's accept()
  *   this server ◄──────── answers, pongs ──────────────┘          and the other way round on a second connection
  *
  *   link.ts      the connection to one other server      locator.ts     at which address it ends
- *   frames.ts    what travels on it              handshake.ts    what both sides say first
+ *   frames.ts    what travels on it                       handshake.ts   what both sides say first
  *
  * Messages, requests and answers are bytes here; core/agent/server says what they mean. Messages
  * may be lost. A request is answered at most once; one that was not sent rejects with

@@ -3,6 +3,12 @@
  * Our HTTP and DNS interfaces are plugins that use exactly this interface.
  *
  *   check `needs` and `after` → parse each section and `setup` each plugin → `start` in order → ready → `stop` in reverse
+ *
+ *   host.ts     runs the plugins
+ *   hooks.ts    events that plugins can follow or change
+ *   rpc.ts      a plugin's calls to other agents, and its view of a server
+ *   server.ts   the extension points of servers
+ *   mod.ts      `proconsul/plugin`
  */
 import type { Capability, Runtime } from "../ports/mod.ts";
 import type { Logger, MetricTap } from "../ports/telemetry.ts";

@@ -10,7 +10,7 @@ import type { ExtensionPoint } from "./plugin.ts";
 export interface RpcMethod {
   /** "Service.Method". The agent does not start if the name is taken. */
   readonly name: string;
-  /** The rights that a caller needs while ACLs are on. */
+  /** The permissions that a caller needs while ACLs are on. */
   readonly needs: RpcNeeds;
   /**
    * Serves callers without a client certificate although `verify_incoming` is set. The handler must

@@ -1,4 +1,4 @@
-/** Tells when files change, whoever changes them. */
+/** Reports when files change, whoever changes them. */
 export interface FileWatch {
   /**
    * Calls `changed` once when it has begun to watch, so that nothing is missed that changed before.

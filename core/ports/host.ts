@@ -60,7 +60,7 @@ export interface Host {
   /**
    * From now on, `stdout` and `stderr` return at once, for a process that must go on whatever its
    * readers do. They take whole lines. Lines wait in memory while nobody reads them. Beyond a limit
-   * they are dropped, and a line that `missing` words tells how many.
+   * they are dropped, and a line that `missing` formats says how many.
    */
   outputInBackground(missing: (lines: number) => string): void;
   /** Resolves when all lines were written, or when the readers have been blocked for a second. */

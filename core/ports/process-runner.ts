@@ -10,7 +10,7 @@ export interface ProcessRunner {
   run(command: Command, cancel?: Cancel): Promise<CommandResult>;
   /**
    * Starts a command without a time limit, in this process's own group. Never throws: if the start
-   * fails, `ended` tells it.
+   * fails, `ended` reports it.
    */
   start(command: LiveCommand): RunningCommand;
 }

@@ -49,7 +49,7 @@ const waitersMax = 100_000;
  * A timer that fires this late shows that the process was paused, not just that it was busy for a
  * moment.
  */
-const stoodStillMin: Millis = 10;
+const pauseMin: Millis = 10;
 /** Pause after a snapshot could not be saved. */
 const snapshotRetry: Millis = 30_000;
 
@@ -335,7 +335,7 @@ export class RaftDriver {
   #queueTurn(): void {
     if (this.#turnQueued) return;
     this.#turnQueued = true;
-    // In a group each message costs a system call, so the turn waits until more inputs have
+    // In a cluster each message costs a system call, so the turn waits until more inputs have
     // arrived. A single server need not wait: its write in flight already gives inputs time to
     // gather.
     if (this.#machine.configuration.servers.length > 1) runSoon(this.#clock, this.#turn);
@@ -537,7 +537,7 @@ export class RaftDriver {
     const late = this.#clock.monotonic() - this.#timerAt;
     this.#timer = undefined;
     this.#timerAt = Number.POSITIVE_INFINITY;
-    if (late < stoodStillMin) this.#onTime();
+    if (late < pauseMin) this.#onTime();
     else runSoon(this.#clock, this.#onTime);
   };
 

@@ -1,5 +1,5 @@
 /**
- * The members of the group. A configuration is a log entry, and takes effect as soon as it is
+ * The members of the cluster. A configuration is a log entry, and takes effect as soon as it is
  * appended, committed or not (section 6 of the paper). When the entry is truncated, the
  * configuration before it takes effect again.
  *

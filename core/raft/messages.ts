@@ -22,7 +22,7 @@ export const entryConfiguration = 2;
 /** `LogEntry.type`: a part of a command that is too large for one entry; see pieces.ts. */
 export const entryPiece = 3;
 
-/** One server of the group. */
+/** One server of the cluster. */
 export interface RaftServer {
   readonly id: NodeId;
   /** "ip:port" of its server port. The machine only passes it on. */
@@ -211,9 +211,9 @@ export type RaftInput =
   | { readonly kind: "peerGone"; readonly peer: NodeId }
   /**
    * Bootstraps a cluster with this configuration and campaigns at once. Ignored if this server
-   * already has a log, a snapshot or a leader. Only one server of a group may do this.
+   * already has a log, a snapshot or a leader. Only one server of a cluster may do this.
    */
-  | { readonly kind: "found"; readonly configuration: Configuration }
+  | { readonly kind: "bootstrap"; readonly configuration: Configuration }
   /**
    * A message to this server could not be delivered. Entries that were sent without waiting for
    * acknowledgements may be lost.

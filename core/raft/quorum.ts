@@ -10,7 +10,7 @@ export function majority(voters: number): number {
 /**
  * The highest value that a majority has reached. Given match indexes, this is the highest index
  * that a majority holds. 0 without values. Sorts `values` in place by insertion, which is fastest
- * for a group's few servers.
+ * for a cluster's few servers.
  */
 export function reachedByMajority(values: number[]): number {
   for (let at = 1; at < values.length; at++) {

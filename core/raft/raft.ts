@@ -1,5 +1,5 @@
 /**
- * Raft: a group of servers that agree on one log, so that each can apply the same commands in the
+ * Raft: a set of servers that agree on one log, so that each can apply the same commands in the
  * same order.
  *
  *                     ┌───────────────── RaftMachine ─────────────────┐
@@ -11,7 +11,7 @@
  *
  * Roles: follower → preCandidate → candidate → leader, see election.ts.
  *
- * Invariants, checked by `validate()` and by tests/core/raft/cluster.test.ts over whole groups:
+ * Invariants, checked by `validate()` and by tests/core/raft/cluster.test.ts over whole clusters:
  *  - There is at most one leader per term. A server's term never falls, and it votes once per term.
  *  - A leader holds every committed entry. Two logs that agree at an entry agree on all before it.
  *  - A server sends no message of a term before it has stored that term durably. It acknowledges
@@ -92,10 +92,11 @@ export interface RaftMachineOptions {
   readonly timing: RaftTiming;
   readonly limits?: Partial<RaftLimits>;
   readonly restored: RaftRestored;
-  /** The group's first configuration. Ignored when a log or a snapshot was restored. */
+  /** The cluster's first configuration. Ignored when a log or a snapshot was restored. */
   readonly bootstrap?: Configuration;
   /**
-   * The configuration that an operator set after the group had lost its majority; see recovery.ts.
+   * The configuration that an operator set after the cluster had lost its majority; see
+   * recovery.ts.
    */
   readonly recovered?: Recovered | undefined;
   /** The monotonic time. */
@@ -179,8 +180,8 @@ export class RaftMachine implements Machine<RaftInput> {
       case "transfer":
         beginTransfer(raft, input.to);
         break;
-      case "found":
-        this.#found(input.configuration);
+      case "bootstrap":
+        this.#onBootstrap(input.configuration);
         break;
       case "peerGone":
         if (raft.leader === input.peer && raft.role === "follower") leaderGone(raft);
@@ -387,7 +388,7 @@ export class RaftMachine implements Machine<RaftInput> {
    * Does the same as the option `bootstrap`, on a running machine. No other server can lead yet, so
    * this one campaigns without waiting for a timeout.
    */
-  #found(configuration: Configuration): void {
+  #onBootstrap(configuration: Configuration): void {
     const raft = this.#raft;
     if (raft.log.last > 0 || raft.leader !== undefined) return;
     this.#bootstrap(configuration);
@@ -397,7 +398,7 @@ export class RaftMachine implements Machine<RaftInput> {
 
   #bootstrap(configuration: Configuration): void {
     const raft = this.#raft;
-    // The term is above 0 when this server has voted before, for a group that was then not
+    // The term is above 0 when this server has voted before, for a cluster that was then not
     // bootstrapped.
     if (raft.term === 0) raft.changeHardState(1, undefined);
     const entry: LogEntry = { index: 1, term: 1, type: entryConfiguration, data: encodeConfiguration(configuration) };

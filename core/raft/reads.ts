@@ -138,8 +138,8 @@ export function majorityIsSilent(raft: RaftState): boolean {
   const { leadership, now, timing } = raft;
   if (leadership === undefined) return false;
   const heard = majorityContact(raft);
-  const stoodStill = now > leadership.nextHeartbeat + timing.heartbeat / roundsPerTimeout;
-  if (stoodStill && heard > leadership.pausedAt) leadership.pausedAt = now;
+  const wasPaused = now > leadership.nextHeartbeat + timing.heartbeat / roundsPerTimeout;
+  if (wasPaused && heard > leadership.pausedAt) leadership.pausedAt = now;
   return now - Math.max(heard, leadership.pausedAt) > timing.lease;
 }
 

@@ -1,8 +1,8 @@
 /**
- * Recovery of a group that has permanently lost its quorum. An operator tells each surviving server
- * which servers form the group from now on.
+ * Recovery of a cluster that has permanently lost its quorum. An operator tells each surviving
+ * server which servers form the cluster from now on.
  *
- *   old terms …  7  8 │ first = 2²⁰ │ 2²⁰+1 …          no election of the lost group came near `first`
+ *   old terms …  7  8 │ first = 2²⁰ │ 2²⁰+1 …          no election of the lost cluster came near `first`
  *   old configurations│ ignored     │ the leader writes the new configuration into the log, after its empty entry
  *
  * This changes no log entry. The survivors agree on a log as after any election: the longest log of
@@ -33,15 +33,15 @@ export interface Recovered {
 }
 
 /**
- * The recovered group continues at the next multiple of this term. The survivors' terms may differ
- * a little, yet all must arrive at the same multiple. So it is far more than the elections in a
- * cluster's lifetime.
+ * The recovered cluster continues at the next multiple of this term. The survivors' terms may
+ * differ a little, yet all must arrive at the same multiple. So it is far more than the elections
+ * in a cluster's lifetime.
  */
 export const recoveryTerms: Term = 2 ** 20;
 
 /**
- * The first term of the recovered group, which no server of the old group has reached. `before` is
- * the record of an earlier attempt, after which the server may have crashed.
+ * The first term of the recovered cluster, which no server of the old cluster has reached. `before`
+ * is the record of an earlier attempt, after which the server may have crashed.
  */
 export function recoveryTerm(held: StoredState, before: Recovered | undefined): Term {
   const { hardState, entries, snapshot } = held;
@@ -51,7 +51,7 @@ export function recoveryTerm(held: StoredState, before: Recovered | undefined): 
   return (Math.floor(term / recoveryTerms) + 1) * recoveryTerms;
 }
 
-/** True when nothing was ever stored here, so that there is no group to recover. */
+/** True when nothing was ever stored here, so that there is no cluster to recover. */
 export function isUntouched({ hardState, entries, snapshot }: StoredState): boolean {
   return hardState.term === 0 && entries.length === 0 && snapshot === undefined;
 }
@@ -78,7 +78,7 @@ export function lastConfiguration(held: StoredState, recovered: Recovered | unde
   return membership?.configuration ?? { servers: [] };
 }
 
-/** Why these servers cannot form a group, in the words of Consul 1.8; undefined when they can. */
+/** Why these servers cannot form a cluster, in the words of Consul 1.8; undefined when they can. */
 export function configurationFault({ servers }: Configuration): string | undefined {
   const ids = new Set<string>();
   const addresses = new Set<string>();

@@ -420,11 +420,11 @@ class Server implements RpcServer {
 }
 
 const refusals: ReadonlyMap<number, string> = new Map([
-  [firstByte.raft, "refused a Raft connection: servers of this kind and Consul's own cannot share a Raft group"],
+  [firstByte.raft, "refused a Raft connection: servers of this kind and Consul's own cannot share a Raft cluster"],
   [firstByte.multiplex, "refused a connection: this multiplexing is no longer supported"],
   [firstByte.snapshot, "refused a snapshot connection: snapshots over this port are not supported"],
   [firstByte.gossip, "refused a connection: gossip over the RPC port is not supported"],
-  [firstByte.ownRaft, "refused a Raft connection: this server takes part in no Raft group"],
+  [firstByte.ownRaft, "refused a Raft connection: this server takes part in no Raft cluster"],
 ]);
 
 /**

@@ -10,7 +10,7 @@ export interface AcceptedConnection {
 
 export interface TlsAcceptor {
   /**
-   * Runs the server's side of a handshake, in bounded time. The surface "unverified" needs no
+   * Runs the server's side of a handshake, in bounded time. The protocol "unverified" needs no
    * certificate. Returns undefined if this server has none itself.
    */
   secure(stream: ByteStream, protocol: "rpc" | "unverified"): Promise<SecureStream> | undefined;

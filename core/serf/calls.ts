@@ -178,7 +178,7 @@ export class Calls {
   }
 
   #send(way: "ask" | "answer", end: End): void {
-    this.#options.send({ kind: "slip", way, partner: end.partner, id: end.id, payload: encodeFragment(end) });
+    this.#options.send({ kind: "fragment", way, partner: end.partner, id: end.id, payload: encodeFragment(end) });
   }
 
   #giveUp(call: Calling): void {

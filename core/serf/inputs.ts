@@ -7,7 +7,7 @@ import type { MemberEventKind } from "./members.ts";
 
 /** A datagram of a call (calls.ts). An input goes to `partner`; an event came from there. */
 export interface CallFragment {
-  readonly kind: "slip";
+  readonly kind: "fragment";
   /** Only members that do not know calls send "ack". */
   readonly way: "ask" | "answer" | "ack";
   readonly partner: string;

@@ -78,7 +78,7 @@ export interface PoolOptions {
   readonly onEvent: (event: PoolEvent) => void;
 }
 
-export type PoolEvent = Exclude<SerfEvent, { readonly kind: "log" | "answer" | "answered" | "slip" }>;
+export type PoolEvent = Exclude<SerfEvent, { readonly kind: "log" | "answer" | "answered" | "fragment" }>;
 
 export interface Pool {
   /**
@@ -521,7 +521,7 @@ class GossipPool implements Pool {
       if (event.kind === "keys") void this.#storeKeys(event.change);
       if (event.kind === "answer") this.#answered(event.token, event);
       else if (event.kind === "answered") this.#settle(event.token);
-      else if (event.kind === "slip") this.#calls.receive(event);
+      else if (event.kind === "fragment") this.#calls.receive(event);
       else if (event.kind !== "log") this.#options.onEvent(event);
       else {
         const logger = event.message.startsWith("memberlist:") ? this.#swimLogger : this.#serfLogger;

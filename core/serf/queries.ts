@@ -137,7 +137,7 @@ export class Queries {
   }
 
   #onFragment(way: CallFragment["way"], partner: string, { id, payload = emptyBytes }: Query | QueryResponse): void {
-    if (this.#options.members.get(partner) !== undefined) this.#options.emit({ kind: "slip", way, partner, id, payload });
+    if (this.#options.members.get(partner) !== undefined) this.#options.emit({ kind: "fragment", way, partner, id, payload });
   }
 
   /** `content` is the query as it arrived. It is passed on unchanged. */

@@ -217,7 +217,7 @@ export class SerfMachine implements GossipMachine {
       case "query":
         this.#queries.ask(now, input);
         break;
-      case "slip":
+      case "fragment":
         this.#queries.sendFragment(input);
         break;
       case "keysStored":

@@ -301,7 +301,7 @@ export class Membership {
     if (member !== undefined && this.#table.put(member)) this.#delegate.joined(member);
   }
 
-  /** Accepts what `alive` says about a new or a known member, and tells everyone. */
+  /** Accepts what `alive` says about a new or a known member, and broadcasts it. */
   #adopt(now: Millis, alive: Alive): void {
     const known = this.#table.get(alive.node);
     const member = this.#table.agreed(alive.node, alive) ?? stateOf(alive.node, alive);

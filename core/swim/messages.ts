@@ -37,7 +37,7 @@ export interface Ack {
   readonly payload: Bytes | undefined;
 }
 
-/** Tells that an indirect ping has arrived, but that the target did not answer it. */
+/** Reports that an indirect ping has arrived, but that the target did not answer it. */
 export interface Nack {
   readonly kind: "nack";
   readonly sequence: number;

@@ -72,7 +72,7 @@ export interface OutgoingPacket {
 export interface GossipMachine extends Machine<SwimInput> {
   /**
    * Packets of at most `bytesMax`. Gossip fills the room that is left in each. A gossip round that
-   * has nothing to tell sends no packet.
+   * has nothing to gossip sends no packet.
    */
   takePackets(bytesMax: number): readonly OutgoingPacket[];
   takeStreamRequests(): readonly StreamRequest[];

@@ -17,7 +17,7 @@ import type { EpochMillis, Millis } from "../types/ids.ts";
 /** While anybody waits, the clock samples the time this often. */
 const lookInterval: Millis = 250;
 /** A timer that fires so late shows a pause, and not just a busy moment. */
-const stoodStillMin: Millis = 150;
+const pauseMin: Millis = 150;
 /** After a pause, what has arrived meanwhile has to be read and handled. */
 const readingTime: Millis = 500;
 
@@ -40,7 +40,7 @@ export class PauseAwareClock implements Clock {
     const silent = now - this.#seen - lookInterval;
     this.#seen = now;
     // Without a timer there is no telling why the clock was not asked.
-    if (this.#look !== undefined && silent > stoodStillMin) this.#deaf += silent + lookInterval + readingTime;
+    if (this.#look !== undefined && silent > pauseMin) this.#deaf += silent + lookInterval + readingTime;
     return now - this.#deaf;
   }
 

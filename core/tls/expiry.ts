@@ -1,4 +1,4 @@
-/** Tells how long the certificates still live: as metrics, in the log and in `consul info`. */
+/** Reports how long the certificates still live: as metrics, in the log and in `consul info`. */
 import type { Clock, Logger, Metrics } from "../ports/mod.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
 import type { StringMap } from "../types/json.ts";

@@ -79,7 +79,11 @@ export function identityOf(tls: Tls, pair: { readonly certificatePem: string; re
   return { pem: pair.certificatePem, keyPem: pair.keyPem, expiresAt: Math.min(...chain.map((link) => link.expiresAt)) };
 }
 
-async function loadProtocol({ name, host, tls }: Runtime, config: ProtocolTls, sides: readonly TlsSide[]): Promise<ProtocolFiles> {
+async function loadProtocol(
+  { name, host, tls }: Runtime,
+  config: ProtocolTls,
+  sides: readonly TlsSide[],
+): Promise<ProtocolFiles> {
   if (pathsOf(config).length === 0) return noFiles;
   if (host === undefined || tls === undefined)
     throw refuse(`The runtime "${name}" has no TLS of its own: remove the certificates from the configuration`);

@@ -59,7 +59,7 @@ export function policyOf({ loaded, adopted, callerRoots }: PolicySources): Polic
 
 /**
  * Returns the reason why the server port turns a caller away, or undefined. `serverName` is given
- * if the caller speaks as a server of the group, which may write anything (CVE-2021-37219).
+ * if the caller speaks as a server of the cluster, which may write anything (CVE-2021-37219).
  */
 export function refusalOf(policy: Policy, peer: PeerCertificate | undefined, serverName?: string): string | undefined {
   const { verifyPeer, caPem = [] } = policy.serving.rpc;

@@ -14,7 +14,10 @@ export const accessKeys: Readonly<Record<string, DiscoveryKey>> = {
 };
 
 /** Rejects if a file cannot be read. */
-export async function credentialsOf(options: DiscoveryOptions, runtime: Runtime): Promise<Pick<ProviderRequest, "headers" | "tls">> {
+export async function credentialsOf(
+  options: DiscoveryOptions,
+  runtime: Runtime,
+): Promise<Pick<ProviderRequest, "headers" | "tls">> {
   const { token_file, ca_file, cert_file, key_file } = options;
   if ((cert_file === undefined) !== (key_file === undefined))
     throw new AgentError("config-invalid", { message: "give both cert_file and key_file, or neither" });

@@ -105,7 +105,7 @@ function isAddress(item: unknown): item is string {
   return Number(port) >= 1 && Number(port) <= 65_535 && (ip === undefined || parseSocketIp(ip) !== undefined);
 }
 
-/** `fetch` tells its reason only in the cause. A plugin may throw something that has no text. */
+/** `fetch` gives its reason only in the cause. A plugin may throw something that has no text. */
 function textOf(error: unknown): string {
   try {
     const cause = error instanceof TypeError && error.cause !== undefined ? `: ${messageOf(error.cause)}` : "";

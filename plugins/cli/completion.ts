@@ -40,13 +40,13 @@ async function flagsOf(entry: Entry | undefined, begun: string): Promise<readonl
   return names.map((name) => `${begun.startsWith("--") ? "--" : "-"}${name}`);
 }
 
-/** Where each shell is told of completion, in the user's home, and how. */
+/** Where completion is set up for each shell, in the user's home, and how. */
 const shellFiles: readonly { readonly file: string; readonly lines: string }[] = [
   { file: ".bashrc", lines: "complete -C consul consul\n" },
   { file: ".zshrc", lines: "autoload -U +X bashcompinit && bashcompinit\ncomplete -o nospace -C consul consul\n" },
 ];
 
-/** Adds completion to the start files of the user's shells, or removes it. Tells what was done. */
+/** Adds completion to the start files of the user's shells, or removes it. Prints what was done. */
 export async function changeShells({ host }: CliContext, change: "install" | "uninstall"): Promise<string> {
   const home = host.env["HOME"] ?? "";
   if (home === "") throw new CommandError("Cannot find the start files of your shell: the variable HOME is not set");

@@ -6,6 +6,7 @@
  *   leaf-certificates.ts   an agent makes keys for its services, and renews their certificates
  *   auto-encrypt.ts        a client agent gets its own certificate
  *   config-entries.ts      the leader bootstraps and replicates config entries and intentions
+ *   table-copy.ts          copies a table from the primary datacenter
  *   routes/                the HTTP API
  *
  * The tables, their rules, and the RPC methods Intention.* and ConfigEntry.* belong to every

@@ -30,7 +30,7 @@ export interface CopiedList<Kind extends ListKind> {
 
 export interface TableCopyOptions {
   readonly clock: Clock;
-  /** This server's store, without its guard. */
+  /** This server's store, without ACL checks. */
   readonly store: Pick<StoreApi, "read">;
   readonly raft: Pick<ServerContext["raft"], "write">;
   readonly datacenters: { store(datacenter: string): Pick<StoreApi, "read" | "readShared"> };

@@ -5,8 +5,9 @@ import { runtimePath, scriptCommand } from "../setup/runtimes.mjs";
 import { plantedComment, unclearComments } from "./comments.mjs";
 import { longSubjects } from "./commits.mjs";
 import { read, sources } from "./sources.mjs";
-import { foreignText, importsByPath, plantedForeignText, plantedPath } from "./text.mjs";
 import { crowdedFolders, missingPaths, plantedDiagram, plantedMissingPath, wrongLayers } from "./structure.mjs";
+import { foreignText, importsByPath, plantedForeignText, plantedPath } from "./text.mjs";
+import { plantedWord, retiredWords } from "./words.mjs";
 
 export const biome = "node_modules/@biomejs/biome/bin/biome";
 const tsc = "node_modules/@typescript/native-preview/bin/tsgo";
@@ -14,11 +15,8 @@ const depcruise = "node_modules/dependency-cruiser/bin/dependency-cruise.mjs";
 
 const program = () => sources(["core", "adapters", "plugins"], /\.tsx?$/);
 const everything = () => [...program(), ...sources(["tests", "scripts", ".ci"])];
-const prose = () => [
-  ...sources(["docs"], /\.md$/),
-  ...["ARCHITECTURE.md", "README.md", "SECURITY.md", "STYLE.md"].map(read),
-  ...everything().filter(({ file }) => /\.(?:tsx?|mjs|cjs)$|\/[a-z-]+$/.test(file)),
-];
+const documents = () => [...sources(["docs"], /\.md$/), ...["ARCHITECTURE.md", "README.md", "SECURITY.md", "STYLE.md"].map(read)];
+const prose = () => [...documents(), ...everything().filter(({ file }) => /\.(?:tsx?|mjs|cjs)$|\/[a-z-]+$/.test(file))];
 
 export const gates = {
   types: {
@@ -34,6 +32,7 @@ export const gates = {
       return search(program(), longFunctions, plantedLongFunction);
     },
     "prose fits 100 columns and names its subject": () => search(prose(), unclearComments, plantedComment),
+    "no retired word is used": () => search([...program(), ...documents()], retiredWords, plantedWord),
     "nothing outside the project is named": () => search(everything(), foreignText, plantedForeignText),
     "examples import the package by name": () => search(sources(["tests/examples"]), importsByPath, plantedPath),
     "paths in comments and documents exist": () => search(prose(), missingPaths, plantedMissingPath),

@@ -183,7 +183,7 @@ describe("three servers with -bootstrap-expect=3", () => {
     const lone = await group.run({ name: "lone", ports, extra: ["-bootstrap"] });
     await write(ports.http, "its/own", "x");
     assert.equal((await lone.consul(["join", `127.0.0.1:${first.ports.serfLan}`])).code, 0);
-    await group.said(/not adding Raft peer: its data belongs to another group/);
+    await group.said(/not adding Raft peer: its data belongs to another cluster/);
     await group.fresh();
     for (const { agent } of servers) assert.equal(((await agent.json("/v1/status/peers")) as string[]).length, 3);
     assert.equal((await request(ports.http, "GET", "/v1/kv/its/own?raw")).body, "x");

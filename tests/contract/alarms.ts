@@ -3,7 +3,7 @@ import { assert, describe, it } from "../support/harness.ts";
 
 /** Each call of `open` gives the alarms as a new run of the agent finds them. */
 export function agendaContract(name: string, open: () => Alarms): void {
-  describe(`agenda of ${name}`, () => {
+  describe(`alarms of ${name}`, () => {
     it("the last item of a name is there after a restart", () => {
       for (const item of [{ due: 4e12 + 0.5, note: { output: "ä\u0000" } }, { note: 1 }]) {
         open().set<unknown>("a", item);

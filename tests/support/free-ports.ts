@@ -1,5 +1,5 @@
 /**
- * Ports that no other process takes. They come from this process's own range (own-ground.ts), below
+ * Ports that no other process takes. They come from this process's own range (port-range.ts), below
  * the ports that the system assigns to connections.
  */
 import { createSocket } from "node:dgram";

@@ -9,7 +9,7 @@
  *   await group.stop();
  *
  * Every wait is for something that the program does: a process ends, a line is logged, or a server
- * answers a request that it was holding. `patience` only decides when to give up on something that
+ * answers a request that it was holding. `waitLimit` only decides when to give up on something that
  * never happens. It is far longer than a slow machine needs.
  */
 import { join } from "node:path";

@@ -1,5 +1,5 @@
 /**
- * A whole Raft group in one thread and in virtual time. It calls the machines' `take…` methods
+ * A whole Raft cluster in one thread and in virtual time. It calls the machines' `take…` methods
  * itself, and connects them by links and disks that fail as the seed decides. Without drivers and
  * promises, it handles tens of thousands of events per second.
  *

@@ -9,7 +9,7 @@ const breath = 50;
 
 /**
  * Repeats `act` until `holds` accepts the outcome, and returns that. If that never happens, rejects
- * with the text of `tell` for the last outcome.
+ * with the text of `describe` for the last outcome.
  */
 export async function insist<Outcome>(
   act: () => Promise<Outcome>,

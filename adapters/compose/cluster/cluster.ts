@@ -19,7 +19,7 @@ const settings = {
   ports: { ...memoryPorts, serf_wan: -1 },
   performance: { raft_multiplier: 1 },
   gossip_lan: { gossip_interval: "50ms", probe_interval: "200ms", probe_timeout: "100ms" },
-  // A server that is cut off keeps its vote, so that the same group is there after `heal`.
+  // A server that is cut off keeps its vote, so that the same cluster is there after `heal`.
   autopilot: { cleanup_dead_servers: false },
 };
 

@@ -5,7 +5,7 @@
  *   trust.ts      refuses a file that another user could have written or chosen
  *   forms.ts      turns the default export into a plugin
  *   guard.ts      keeps the failures of its setup, start, listeners and stop from the agent
- *   uncaught.ts     does the same for errors that nobody catches
+ *   uncaught.ts   does the same for errors that nobody catches
  *
  * A mistake in the configuration is an error, like any other there: a missing file, an unsafe one,
  * a wrong section. A mistake in a plugin's code is reported, and the agent goes on without it.

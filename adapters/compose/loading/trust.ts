@@ -1,5 +1,5 @@
 /**
- * A plugin runs with all rights of the agent, so only the agent's user and root may be able to
+ * A plugin runs with all privileges of the agent, so only the agent's user and root may be able to
  * change it, or the file that names it. That includes each folder and link on the way there,
  * because their writers can replace the file.
  */

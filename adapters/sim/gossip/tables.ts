@@ -3,7 +3,18 @@
  * tests.
  */
 import type { Millis } from "../../../core/types/ids.ts";
-import { failing, forming, joining, lifeguard, parting, placing, plainSwim, broadcasting, variants, wronging } from "./experiments.ts";
+import {
+  failing,
+  forming,
+  joining,
+  lifeguard,
+  parting,
+  placing,
+  plainSwim,
+  broadcasting,
+  variants,
+  wronging,
+} from "./experiments.ts";
 
 export interface Table {
   readonly title: string;

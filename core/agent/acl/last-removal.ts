@@ -1,4 +1,4 @@
-/** Finds the latest removal (catalog/departures.ts) that a reader may have seen in an answer. */
+/** Finds the latest removal (tables/removal-log.ts) that a reader may have seen in an answer. */
 import type { RemovalKind, RemovalLog } from "../../catalog/tables/removal-log.ts";
 import type { Query } from "../../catalog/model/queries.ts";
 import type { Visibility } from "../../catalog/model/result-filter.ts";

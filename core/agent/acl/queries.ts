@@ -7,7 +7,7 @@ import { underlying } from "../../catalog/query/since.ts";
 import { unreachable } from "../../types/errors.ts";
 
 export interface RequiredPermissions {
-  /** Removals from the table are not recorded, so only its own index tells of them. */
+  /** Removals from the table are not recorded, so only its own index shows them. */
   readonly lacksRemovals?: true;
   /** The query is denied without this permission. No token has "server". */
   readonly demands?: Permission | "server";

@@ -11,10 +11,13 @@
  * - A command takes effect only on rows with the names that it was allowed for.
  * - A denial is never shared, because it names the token.
  *
- *   resolver.ts, catalog-resolver.ts, callers.ts, secret-map.ts   from a secret to a caller
- *   caller-watches.ts   revocation while a request waits      writes.ts   the checks of commands
- *   acl.ts   the agent's own tokens                           gets.ts   hidden rows in transactions
- *   last-removal.ts   the index of a filtered answer
+ *   resolver.ts                 from a secret to a caller: catalog-, remote- and secondary-resolver.ts
+ *   callers.ts, secret-map.ts   the callers that are already resolved
+ *   caller-watches.ts           revocation while a request waits
+ *   writes.ts                   the checks of commands
+ *   gets.ts                     hidden rows in transactions
+ *   last-removal.ts             the index of a filtered answer
+ *   acl.ts                      the agent's own tokens
  */
 import type { Caller } from "../../acl/acl.ts";
 import { denial } from "../../acl/denial.ts";

@@ -145,7 +145,7 @@ export class View implements CatalogView, Visibility {
     this.#shown.floors.set(key, Math.max(index, this.#shown.floors.get(key) ?? 0));
   }
 
-  /** Proxies tell about their destination, so its name must be visible, too. */
+  /** Proxies reveal their destination, so its name must be visible, too. */
   #resultFilterFor(query: Query): ResultFilter {
     if (query.kind === "changes" && this.#options.config.acl.demandsKeyList)
       return new ResultFilter(this.#listable(query.prefix));

@@ -131,7 +131,9 @@ function withOwnPrecondition(command: RegisterCommand): Required<RegisterCommand
 }
 
 function withPreconditions(command: Command, rows: Rows): Command {
-  return rows instanceof RecordingRows && rows.premises.length > 0 ? extended(command, { premises: rows.premises }) : command;
+  return rows instanceof RecordingRows && rows.preconditions.length > 0
+    ? extended(command, { premises: rows.preconditions })
+    : command;
 }
 
 function authorOf({ accessor, grants }: Caller): string {

@@ -28,21 +28,23 @@
  * is not written again. A server's timeouts grow with the latency of its disk.
  *
  * The guarantee: of two bootstrap attempts that share a server, at most one succeeds, whatever
- * crashes, stalls or is cut off. So there is only one group if `bootstrap_expect` is more than half
- * of all servers that are started before the group exists. Consul 1.8 has no such guarantee. There,
+ * crashes, stalls or is cut off. So there is only one cluster if `bootstrap_expect` is more than half
+ * of all servers that are started before the cluster exists. Consul 1.8 has no such guarantee. There,
  * each server writes the configuration that it sees, and two that see different members bootstrap
- * two clusters. With a smaller `bootstrap_expect` two groups are possible here as well, but only if
+ * two clusters. With a smaller `bootstrap_expect` two clusters are possible here as well, but only if
  * no server of either set knows one of the other.
  *
  * The cost: about 900 lines, and once, before the first election, two rounds of requests and
  * two writes to each server's disk. All servers of the set must answer the first request. If a
- * majority of the set is permanently lost before the group exists, nobody can tell whether it was
+ * majority of the set is permanently lost before the cluster exists, nobody can tell whether it was
  * bootstrapped. The others wait, until an operator empties their data directories; Consul needs the
  * same. A version of half the length broke the guarantee in 2 of 4,000 simulated runs.
  *
- *   set.ts         who initiates, and with whom           proposal.ts   asking the set
- *   member.ts      what a server of the set answers       record.ts   what it must remember
- *   messages.ts    requests and responses
+ *   set.ts        who initiates, and with whom
+ *   proposal.ts   asking the set
+ *   member.ts     what a server of the set answers
+ *   record.ts     what it must remember
+ *   messages.ts   requests and responses
  */
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, FileStore, Logger, Timer } from "../../ports/mod.ts";
@@ -163,7 +165,7 @@ export class Bootstrap {
   }
 
   /**
-   * Comes after the group has read its log. `onEnrolled` is called whenever this server enrols in
+   * Comes after the Raft node has read its log. `onEnrolled` is called whenever this server enrols in
    * another bootstrap attempt, and when it leaves one. Throws `storage-failed` if the record of
    * promises is corrupt and there is no log. With a log, the promises no longer matter.
    */
@@ -230,7 +232,7 @@ export class Bootstrap {
     return this.#answer(message);
   }
 
-  /** Binds this server to a group whose leader wants to add it: {@link answerClaim}. */
+  /** Binds this server to a cluster whose leader wants to add it: {@link answerClaim}. */
   claim(servers: readonly NodeId[]): Promise<readonly NodeId[]> {
     return this.#change((record) => answerClaim(record, servers));
   }
@@ -273,7 +275,7 @@ export class Bootstrap {
   #isSettling({ founding, promised }: Enrolment): boolean {
     const { ballot } = this.#proposal ?? {};
     return (
-      this.#proposal?.founding === founding && ballot !== undefined && compareBallots(ballot, promised) === 0 && ballot.round > 0
+      this.#proposal?.attempt === founding && ballot !== undefined && compareBallots(ballot, promised) === 0 && ballot.round > 0
     );
   }
 
@@ -299,7 +301,7 @@ export class Bootstrap {
   }
 
   async #lead(attempt: Attempt): Promise<Millis> {
-    if (this.#proposal?.founding !== attempt) this.#propose(attempt, { round: 0, by: attempt.by });
+    if (this.#proposal?.attempt !== attempt) this.#propose(attempt, { round: 0, by: attempt.by });
     return this.#conclude(attempt, await this.#advance());
   }
 
@@ -329,7 +331,7 @@ export class Bootstrap {
   }
 
   #propose(attempt: Attempt, ballot: Ballot): void {
-    this.#proposal = new Proposal({ clock: this.#options.clock, ask: this.#ask, founding: attempt, ballot });
+    this.#proposal = new Proposal({ clock: this.#options.clock, ask: this.#ask, attempt, ballot });
   }
 
   async #advance(): Promise<Conclusion> {
@@ -403,7 +405,7 @@ export class Bootstrap {
       answerBootstrap(record, message, {
         hasData: raft.hasData,
         isReadReplica: this.#options.config.readReplica,
-        othersThan: (founding) => this.#othersThan(founding),
+        othersThan: (attempt) => this.#othersThan(attempt),
       }),
     );
   }

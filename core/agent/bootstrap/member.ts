@@ -3,7 +3,7 @@
  *
  *   free ──enrol──► enrolled ──prepare, accept──► enrolled, with a promise and what it accepted
  *    ▲ │               │
- *    │ └─► claimed     └─ stays enrolled forever if the group is bootstrapped
+ *    │ └─► claimed     └─ stays enrolled forever if the cluster is bootstrapped
  *    └────voided───────┘
  *
  * A server refuses every request about a bootstrap attempt in which it is not enrolled. It then
@@ -74,10 +74,10 @@ export function answerBootstrap(record: BootstrapRecord, message: BootstrapMessa
 }
 
 /**
- * Answers the leader of a group that is about to add this server. `servers` are that group's
+ * Answers the leader of a cluster that is about to add this server. `servers` are that cluster's
  * members, and this server has no data. If it is already bound to a bootstrap attempt or to another
- * group, the answer is the servers of that one. Otherwise the answer is empty, and this server is
- * bound to the group that asks.
+ * cluster, the answer is the servers of that one. Otherwise the answer is empty, and this server is
+ * bound to the cluster that asks.
  */
 export function answerClaim(
   record: BootstrapRecord,
@@ -86,12 +86,12 @@ export function answerClaim(
   if (record.enrolment !== undefined) return { record, answer: record.enrolment.founding.servers.map(({ id }) => id) };
   const { claimed } = record;
   if (claimed.length > 0 && !servers.some((id) => claimed.includes(id))) return { record, answer: claimed };
-  // The same group may have other servers by now.
+  // The same cluster may have other servers by now.
   const same = servers.length === claimed.length && servers.every((id, at) => id === claimed[at]);
   return { record: same ? record : { ...record, claimed: servers }, answer: [] };
 }
 
-/** Returns undefined if the server is not enrolled in `founding`. */
+/** Returns undefined if the server is not enrolled in `attempt`. */
 export function enrolledIn({ enrolment }: BootstrapRecord, attempt: Attempt): Enrolment | undefined {
   if (enrolment === undefined || !sameAttempt(enrolment.founding, attempt)) return undefined;
   return sameServers(enrolment.founding.servers, attempt.servers) ? enrolment : undefined;

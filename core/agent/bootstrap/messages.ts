@@ -32,6 +32,7 @@ export interface Ballot {
   readonly by: NodeId;
 }
 
+/** "found" means that the attempt succeeded. The value is sent and stored, so its spelling is fixed. */
 export type Outcome = "found" | "void";
 
 export interface Accepted {
@@ -39,6 +40,7 @@ export interface Accepted {
   readonly outcome: Outcome;
 }
 
+/** The field `founding` is the attempt. Servers of earlier releases read it by that name. */
 export type BootstrapMessage =
   /** "Belong to my bootstrap attempt, and to no other until this one is settled." */
   | { readonly kind: "enrol"; readonly founding: Attempt }

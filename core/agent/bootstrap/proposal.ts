@@ -30,7 +30,7 @@ export type AskBootstrap = (to: NodeId, message: BootstrapMessage) => Promise<Bo
 export interface ProposalOptions {
   readonly clock: Clock;
   readonly ask: AskBootstrap;
-  readonly founding: Attempt;
+  readonly attempt: Attempt;
   /** Round 0 is the initiator's. Any other must be promised durably by this server itself. */
   readonly ballot: Ballot;
 }
@@ -58,7 +58,7 @@ interface Round {
 }
 
 export class Proposal {
-  readonly founding: Attempt;
+  readonly attempt: Attempt;
   readonly ballot: Ballot;
   readonly #options: ProposalOptions;
   #inquiry: QuorumRequest;
@@ -66,25 +66,25 @@ export class Proposal {
   #outcome: Outcome | undefined;
 
   constructor(options: ProposalOptions) {
-    const { founding, ballot } = options;
-    this.founding = founding;
+    const { attempt, ballot } = options;
+    this.attempt = attempt;
     this.ballot = ballot;
     this.#options = options;
     this.#inquiry = new QuorumRequest(
       options,
-      ballot.round === 0 ? { kind: "enrol", founding } : { kind: "prepare", founding, ballot },
+      ballot.round === 0 ? { kind: "enrol", founding: attempt } : { kind: "prepare", founding: attempt, ballot },
     );
   }
 
   /** Asks until there is a conclusion, or for one round. After "open" it may be called again. */
   async advance(): Promise<Conclusion> {
-    const { founding, ballot } = this.#options;
+    const { attempt, ballot } = this.#options;
     if (this.#outcome === undefined) {
       const round = await this.#inquiry.round();
       const outcome = ballot.round === 0 ? enrolled(round) : promised(round);
       if (typeof outcome !== "string") return outcome;
       this.#outcome = outcome;
-      this.#inquiry = new QuorumRequest(this.#options, { kind: "accept", founding, ballot, outcome });
+      this.#inquiry = new QuorumRequest(this.#options, { kind: "accept", founding: attempt, ballot, outcome });
     }
     return accepted(await this.#inquiry.round(), this.#outcome);
   }
@@ -141,10 +141,10 @@ class QuorumRequest {
 
   /** Asks all servers, unless late answers suffice. Ends when they do, or none is pending. */
   round(): Promise<Round> {
-    const { clock, ask, founding } = this.#options;
+    const { clock, ask, attempt } = this.#options;
     return new Promise((resolve) => {
       if (this.#isDecided()) return resolve(this.#result());
-      let left = founding.servers.length;
+      let left = attempt.servers.length;
       const end = (): void => {
         timer.cancel();
         this.#onAnswer = () => {};
@@ -152,7 +152,7 @@ class QuorumRequest {
       };
       const timer = clock.after(roundTime, end);
       this.#onAnswer = () => this.#isDecided() && end();
-      for (const { id } of founding.servers)
+      for (const { id } of attempt.servers)
         void ask(id, this.#message).then((answer) => {
           if (answer !== undefined && this.#isExpected(answer)) this.#answers.set(id, answer);
           this.#onAnswer();
@@ -168,7 +168,7 @@ class QuorumRequest {
 
   /** True if further answers would change nothing. */
   #isDecided(): boolean {
-    const { length } = this.#options.founding.servers;
+    const { length } = this.#options.attempt.servers;
     // A server that has not heard of a bootstrap attempt yet must not hear first that it is void.
     if (this.#message.kind === "enrol") return this.#answers.size === length;
     let [wanted, behind] = [0, 0];
@@ -181,7 +181,7 @@ class QuorumRequest {
   }
 
   #result(): Round {
-    const { servers } = this.#options.founding;
+    const { servers } = this.#options.attempt;
     const answers = servers.map(({ id }) => this.#answers.get(id));
     const silent: NodeId[] = [];
     let refusal: BootstrapNack | undefined;

@@ -26,6 +26,7 @@ import {
 } from "./messages.ts";
 
 export interface Enrolment {
+  /** The attempt. Existing data directories have it under this key. */
   readonly founding: Attempt;
   /** The server accepts no lower ballot. The first one is the initiator's, of round 0. */
   readonly promised: Ballot;
@@ -39,16 +40,17 @@ export interface BootstrapRecord {
    */
   readonly highest: number;
   /**
-   * The servers of the group whose leader is adding this one. If there are any, this server never
+   * The servers of the cluster whose leader is adding this one. If there are any, this server never
    * enrols again.
    */
   readonly claimed: readonly NodeId[];
-  /** Stays when the group has been bootstrapped. */
+  /** Stays when the cluster has been bootstrapped. */
   readonly enrolment: Enrolment | undefined;
 }
 
 export const emptyRecord: BootstrapRecord = { highest: 0, claimed: [], enrolment: undefined };
 
+/** Existing data directories have the record under this name. */
 export const recordName = "raft/founding";
 const checksumBytes = 4;
 /** The longest record. 255 servers take about 80 kB. */
@@ -93,7 +95,7 @@ export function bootstrapRecords(files: Pick<FileStore, "get" | "put">): RecordS
       const record = decodeRecord(file);
       if (record !== undefined) return record;
       throw new AgentError("storage-failed", {
-        message: `The file ${recordName} in the data directory is corrupt. It says which group this server promised to be of: remove it only when no server of that group is left, or start with an empty data directory`,
+        message: `The file ${recordName} in the data directory is corrupt. It says which cluster this server promised to join: remove it only when no server of that cluster is left, or start with an empty data directory`,
       });
     },
     save: (record) => files.put(recordName, encodeRecord(record)),

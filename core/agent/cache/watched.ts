@@ -86,7 +86,7 @@ export class WatchedReads {
     return this.#entries.add(entry);
   }
 
-  /** No server guards an ageing entry, so the token's expiry and `down_policy` decide here. */
+  /** No server checks an ageing entry, so the token's expiry and `down_policy` decide here. */
   #onError(entry: Entry, error: unknown): void {
     const { acl, clock } = this.#options;
     if (entry.hit === undefined || failedWith(error, "permission-denied")) {

@@ -14,7 +14,7 @@
  *   plan.ts     the schedule of a definition      driver.ts    doing the machine's I/O
  *   one run:    runs.ts  HTTP, TCP, script        connections.ts  TLS, UDP, gRPC, HTTP/2 (http2.ts)
  *               os-service.ts  docker.ts          alias.ts
- *   persisted-status.ts what outlasts the agent, where the runtime has alarms
+ *   persisted-status.ts   what outlasts the agent, where the runtime has alarms
  *
  * Invariants: a check never has two runs at a time. At most `runsMax` checks run together, and at
  * most `scriptsMax` of them are processes. If a check is removed or replaced during a run, the

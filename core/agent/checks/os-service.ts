@@ -1,5 +1,5 @@
 /**
- * The state of a service of the operating system, as systemd tells it. Consul documents such checks
+ * The state of a service of the operating system, as systemd reports it. Consul documents such checks
  * for systemd, but has built them for Windows only.
  */
 import type { CheckDefinition } from "../../definitions/definitions.ts";

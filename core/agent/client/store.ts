@@ -222,7 +222,7 @@ export class ClientStore implements StoreApi {
   }
 }
 
-/** Only servers know which tokens have the same rights, so only equal secrets share a call. */
+/** Only servers know which tokens have the same permissions, so only equal secrets share a call. */
 function forItsToken(request: SharedRead<QueryKind, object>): SharedRead<QueryKind, object> {
   const { token = "" } = request.options;
   return token === "" ? request : { ...request, key: `#${token.length}:${token}${request.key}` };

@@ -1,5 +1,5 @@
 /**
- * The leader decides which servers join its group, get a vote, or are removed.
+ * The leader decides which servers join its cluster, get a vote, or are removed.
  *
  *   member alive, unknown to Raft ──► learner ──healthy for server_stabilization_time──► voter
  *   read replica ───────────────────► stays a learner; a voter is demoted, unless the rest would then be no quorum
@@ -7,7 +7,7 @@
  *   member failed ──────────────────► forced to leave, where a minority failed (cleanup_dead_servers)
  *
  * Members are taken from identities.ts, so gossip alone neither moves nor removes a server that
- * answers. A server with data of another group is never added, because this group's data would
+ * answers. A server with data of another cluster is never added, because this cluster's data would
  * replace it.
  *
  * There is one change at a time. Each is decided from the current state, so nothing must be undone.
@@ -87,7 +87,7 @@ export function nextChange(view: AutopilotState): AutopilotAction | undefined {
 }
 
 /**
- * Returns true if the group still has a majority of live voters without the servers `gone`. A group
+ * Returns true if the cluster still has a majority of live voters without the servers `gone`. A cluster
  * without a majority cannot even take a server back.
  */
 export function leavesQuorum(
@@ -100,7 +100,7 @@ export function leavesQuorum(
 }
 
 /**
- * Returns true if a server may enter the group. `theirs` is its own configuration, and empty if it
+ * Returns true if a server may enter the cluster. `theirs` is its own configuration, and empty if it
  * has no data.
  */
 export function belongs(theirs: readonly NodeId[], id: NodeId, servers: readonly RaftServer[]): boolean {
@@ -108,7 +108,7 @@ export function belongs(theirs: readonly NodeId[], id: NodeId, servers: readonly
 }
 
 export interface DeadServers {
-  /** The names of failed members that are servers of the group. */
+  /** The names of failed members that are servers of the cluster. */
   readonly failed: readonly string[];
   /** The servers that gossip does not know. */
   readonly unknown: readonly NodeId[];
@@ -154,7 +154,7 @@ const turnPause: Millis = 20;
 /** A server is out of reach if it has not answered this many heartbeats. */
 const heartbeatsMissedMax = 10;
 /**
- * How long a new server may take to say to which group it belongs. It may have to write to a slow
+ * How long a new server may take to say to which cluster it belongs. It may have to write to a slow
  * disk first. After `membershipTimeout` the others do not wait any longer, and the next look uses
  * the answer.
  */
@@ -187,11 +187,11 @@ export interface AutopilotOptions {
 export class Autopilot {
   readonly #options: AutopilotOptions;
   readonly #healthySince = new Map<NodeId, Millis>();
-  /** Servers of other groups that the log has already reported. */
+  /** Servers of other clusters that the log has already reported. */
   readonly #reported = new Set<NodeId>();
   /** Servers that an operator has removed, and until when each stays out. */
   readonly #removed = new Map<NodeId, Millis>();
-  /** The questions to new servers what group they are of, until a look has used the answer. */
+  /** Pending questions to new servers about their cluster, until a round has used the answer. */
   readonly #asked = new Map<NodeId, Promise<readonly NodeId[] | undefined>>();
   #leading = false;
   #looking: Promise<void> | undefined;
@@ -339,7 +339,7 @@ export class Autopilot {
     if (belongs(theirs, id, raft.servers())) return true;
     const remedy = "Start it with an empty data directory, and without -dev or -bootstrap";
     if (!this.#reported.has(id))
-      logger.log("error", `not adding Raft peer: its data belongs to another group. ${remedy}`, { id, address });
+      logger.log("error", `not adding Raft peer: its data belongs to another cluster. ${remedy}`, { id, address });
     this.#reported.add(id);
     return false;
   }
@@ -352,7 +352,7 @@ export class Autopilot {
       const answer = await requests.ask(id, { kind: "belonging", servers: ours }, belongingTimeout);
       return Array.isArray(answer) ? answer.map(String) : [];
     } catch (error) {
-      logger.log("debug", "failed to ask a new server for its group", { id, error: messageOf(error) });
+      logger.log("debug", "failed to ask a new server for its cluster", { id, error: messageOf(error) });
       return undefined;
     }
   }
@@ -374,7 +374,7 @@ export class Autopilot {
     const { lastContactThreshold, maxTrailingLogs } = autopilot;
     const now = clock.monotonic();
     const alive = new Set(serversAmong(members, datacenter).flatMap((server) => (server.alive ? [server.id] : [])));
-    // A server that comes back may be of another group by then.
+    // A server that comes back may be of another cluster by then.
     for (const id of this.#asked.keys()) if (!alive.has(id)) this.#asked.delete(id);
     for (const { id, voter } of servers) {
       const progress = raft.progressOf(id);

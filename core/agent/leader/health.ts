@@ -1,5 +1,5 @@
 /**
- * Judges the health of the group's servers. The leader asks each of them every two seconds (Consul
+ * Judges the health of the cluster's servers. The leader asks each of them every two seconds (Consul
  * 1.8: autopilot).
  *
  *   every 2 s: raftStats of each server ──► alive in gossip, in touch, of the leader's term, not far behind ──► healthy

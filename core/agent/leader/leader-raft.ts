@@ -1,4 +1,4 @@
-/** The group as the leader's duties see it; core/agent/server/raft/raft-node.ts implements it. */
+/** The Raft node as the leader routines see it; core/agent/server/raft/raft-node.ts implements it. */
 import type { Command, CommandResult } from "../../catalog/model/commands.ts";
 import type { MembershipChange, RaftServer } from "../../raft/messages.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../types/ids.ts";

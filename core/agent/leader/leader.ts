@@ -1,5 +1,5 @@
 /**
- * The duties of the leader: it keeps the catalog in step with the members, ends sessions, forgets
+ * The leader routines. The leader keeps the catalog in step with the members, ends sessions, forgets
  * old tombstones, and looks after the other servers.
  *
  *   follower ──elected──► barrier ──► establish (session timers, reconcile) ──► leading ──lost──► follower
@@ -10,9 +10,10 @@
  *   identities.ts   who holds a node ID or name, whatever gossip claims
  *   sessions.ts     a session ends when its time is over
  *   tombstones.ts   deleted keys are forgotten after 15 minutes
- *   autopilot.ts    which servers are added to the group, get a vote, or are taken out; health.ts: how they are
+ *   autopilot.ts    which servers are added to the Raft configuration, get a vote, or are removed
+ *   health.ts       the health of the servers
  *   replication.ts  a secondary datacenter copies records
- *   leader-raft.ts    the group as these see it
+ *   leader-raft.ts  the Raft node as these files see it
  *
  * Every decision goes through the log, like the write of a client (Consul 1.8,
  * agent/consul/leader.go).
@@ -101,9 +102,9 @@ export class Leader {
   }
 
   /**
-   * Begins the duties. Calls `onLeading` when reads by this leader see everything that earlier
+   * Begins the routines. Calls `onLeading` when reads by this leader see everything that earlier
    * leaders committed. If a step fails, tries again for as long as this server leads, because a
-   * leader without duties would end no session and add no server. Resolves when all is done, or
+   * leader without them would end no session and add no server. Resolves when all is done, or
    * when this server leads no more. Never rejects.
    */
   async establish(onLeading: () => void): Promise<void> {
@@ -202,7 +203,7 @@ export class Leader {
     });
   }
 
-  /** Ends the duties, because this server leads no more or stops. */
+  /** Ends the routines, because this server leads no more or stops. */
   resign(): void {
     const { sessions, autopilot, health } = this.#options;
     this.#stage++;

@@ -1,6 +1,6 @@
 /**
  * Ends sessions whose TTL is over. Only the leader has these timers. A new leader starts each one
- * from the beginning, unless the runtime keeps them in an agenda.
+ * from the beginning, unless the runtime keeps them as alarms.
  *
  * A session ends after twice its TTL, because it must live for at least its TTL. (Consul 1.8,
  * session_ttl.go. A session with a TTL of 10 s was measured to live for 19.6 s.) One timer serves
@@ -147,7 +147,7 @@ export class SessionTimers {
     return this.#deadlines.size;
   }
 
-  /** Gives a session the time that the agenda has left for it, or else its full time. */
+  /** Gives a session the time that its alarm has left for it, or else its full time. */
   add(session: Pick<SessionRecord, "id" | "ttl">): void {
     const ttl = session.ttl === "" ? 0 : (this.#options.parseTtl(session.ttl) ?? 0);
     if (ttl <= 0) return;
@@ -189,14 +189,14 @@ export class SessionTimers {
     this.clear();
   }
 
-  /** Notes the end of a session in the agenda, and returns its time on the monotonic clock. */
+  /** Sets an alarm for the end of a session, and returns its time on the monotonic clock. */
   #endAfter(id: string, left: Millis): Millis {
     const { clock, alarms } = this.#options;
     alarms?.set(itemOf(id), { due: clock.wall() + left });
     return clock.monotonic() + left;
   }
 
-  /** Forgets all sessions, but leaves the agenda as it is. Called when this server leads no more. */
+  /** Forgets all sessions, but leaves the alarms as they are. Called when this server leads no more. */
   clear(): void {
     this.#deadlines.clear();
     this.#byDue.clear();

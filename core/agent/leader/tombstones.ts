@@ -45,7 +45,7 @@ export class Tombstones {
   }
 
   /**
-   * An agent with an agenda may never run for 15 minutes on end. Tombstones are not worth waking it,
+   * An agent with alarms may never run for 15 minutes on end. Tombstones are not worth waking it,
    * so they go at the first start or deletion after their time.
    */
   #setAlarm(index: LogIndex): void {

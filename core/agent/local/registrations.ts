@@ -2,7 +2,7 @@
  * Registers services and checks with this agent. They come from the HTTP API, from files, and from
  * earlier runs.
  *
- *   definition ──fill in──► LocalState (services, checks)     every change is told to the catalog by anti-entropy
+ *   definition ──fill in──► LocalState (services, checks)     every change is sent to the catalog by anti-entropy
  *        │                  ChecksDriver (runs them)           results come back through `onCheckResult`
  *        └─ persisted below the data directory when it came through the API (Consul's own layout)
  *
@@ -123,7 +123,7 @@ export class Registrations implements LocalApi {
    */
   #inTurn<Value>(act: () => Promise<Value>): Promise<Value> {
     const turn = this.#last.then(act);
-    this.#last = turn.catch(() => undefined); // told to whoever began it
+    this.#last = turn.catch(() => undefined); // reported to whoever began it
     return turn;
   }
 

@@ -51,9 +51,9 @@ export interface RetryJoinOptions {
   readonly interval: Millis;
   /** How many tries may follow the first one, as in Consul. 0: no limit. */
   readonly retriesMax: number;
-  /** Returns how many members answered. Rejects if none did. Tells the log about it. */
+  /** Returns how many members answered. Rejects if none did. Logs the outcome. */
   readonly join: (addresses: readonly string[]) => Promise<number>;
-  /** The same, but tells the log nothing. */
+  /** The same, but logs nothing. */
   readonly joinQuietly: (addresses: readonly string[]) => Promise<number>;
   /** Whether the pool shows those others whom this agent needs. */
   readonly hasCompany: () => boolean;

@@ -5,7 +5,7 @@
  *   configuration ──► the catalog, as fresh as asked for       configure ──► the log
  *   health ──► here, when this server leads ─ else ─► the leader
  *
- * The first leader of a group writes its own `autopilot` configuration to the log
+ * The first leader of a cluster writes its own `autopilot` configuration to the log
  * (core/agent/leader/leader.ts). From then on, only the log's settings count.
  */
 import type { AutopilotApi, ClusterHealth } from "../../api/autopilot.ts";

@@ -1,5 +1,5 @@
 /**
- * A server's view of its cluster. Gossip knows the members, the group knows the leader, and the
+ * A server's view of its cluster. Gossip knows the members, Raft knows the leader, and the
  * WAN pool knows the other datacenters.
  */
 import type { RaftPeer, RoleCluster } from "../../api/cluster.ts";

@@ -1,7 +1,7 @@
 /**
- * Decides whether a server may leave without harm to its group.
+ * Decides whether a server may leave without harm to its cluster.
  *
- * A server that leaves is removed from the group, so the others must be a majority without it.
+ * A server that leaves is removed from the cluster, so the others must be a majority without it.
  * Otherwise nobody can write or add a server, and the datacenter's state is on the disk of a server
  * that was told to leave. Consul 1.8 leaves nevertheless. Here, an operator must force it. It is
  * always safe to stop a server without leaving, because it takes its place again when it comes

@@ -2,7 +2,7 @@
  * The server port. One listener serves all connections to this server.
  *
  *   first byte ──► Consul's RPC: clients, other datacenters      core/endpoints
- *              ──► another server of the group                    core/peers
+ *              ──► another server of the cluster                  core/peers
  *              ──► an archive to save or restore                  core/archive/stream.ts
  */
 import { permissionsTo } from "../../acl/operations.ts";

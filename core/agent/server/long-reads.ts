@@ -217,7 +217,7 @@ export class LongReads {
   }
 }
 
-/** An answer without items is rendered as a short one, so it does not tell that it hides many. */
+/** An answer without items is rendered as a short one, so it does not reveal that it hides many. */
 function* rendering(request: Job["request"], items: Generator<unknown, void>, meta: () => ReadMeta): Steps<object> {
   let first = items.next();
   for (; first.done !== true && first.value === undefined; first = items.next()) yield;

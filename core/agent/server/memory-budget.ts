@@ -3,7 +3,7 @@
  *
  *   live data ──► 70 % of the budget: a warning ──► 85 %: the leader refuses what grows the state
  *
- * A runtime tells only how much memory is in use, garbage included. That is an upper bound of the
+ * A runtime reports only how much memory is in use, garbage included. That is an upper bound of the
  * live data. So a low figure is believed at once, and a high one only after a full collection.
  * Collections stop the thread, so they are forced only where the figure decides something.
  */

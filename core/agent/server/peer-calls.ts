@@ -1,5 +1,5 @@
 /**
- * Calls between the servers of one group over Consul's own RPC, with Consul's methods. They are
+ * Calls between the servers of one cluster over Consul's own RPC, with Consul's methods. They are
  * rare: the leader asks how each server is, and others pass on the wishes of operators to the
  * leader.
  *

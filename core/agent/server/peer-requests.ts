@@ -1,9 +1,9 @@
 /**
- * The requests between the servers of a group over core/peers, and their format, CBOR.
+ * The requests between the servers of a cluster over core/peers, and their format, CBOR.
  *
  *   follower ──write, writePiece, readIndex, renewSession──► leader          answered by store.ts
  *   leader   ──belonging───────────────────────────────────► a new server    before it is added (core/agent/leader/autopilot.ts)
- *   initiator ─founding────────────────────────────────────► the others      core/agent/bootstrap
+ *   initiator ─bootstrap───────────────────────────────────► the others      core/agent/bootstrap
  *
  * Clients wait for the first four, thousands of times a second. So these use the connection that is
  * already open, carry only what is necessary, and fail at once if the leader's process ends.
@@ -37,12 +37,15 @@ export type ServerRequest =
   /** Renews a session. The answer is true if the session exists. */
   | { readonly kind: "renewSession"; readonly id: string }
   /**
-   * "My group has these servers. To which group do you belong?" The answer is the IDs of that
-   * group's servers. If the server was free, the answer is empty, and the server now belongs to the
-   * group that asks.
+   * "My cluster has these servers. To which cluster do you belong?" The answer is the IDs of that
+   * cluster's servers. If the server was free, the answer is empty, and the server now belongs to the
+   * cluster that asks.
    */
   | { readonly kind: "belonging"; readonly servers: readonly NodeId[] }
-  /** A message with which servers bootstrap a cluster. Only core/agent/bootstrap understands it. */
+  /**
+   * A message with which servers bootstrap a cluster. Only core/agent/bootstrap understands it.
+   * Servers of earlier releases know the kind by this name.
+   */
   | { readonly kind: "founding"; readonly message: unknown };
 
 /** Twice the length of a UUID, which is enough for a session's ID. */
@@ -90,7 +93,7 @@ export function isCommand(bytes: Bytes): boolean {
   return typeof value === "object" && value !== null && typeof (value as { readonly kind?: unknown }).kind === "string";
 }
 
-/** Asks the other servers of the group. */
+/** Asks the other servers of the cluster. */
 export class PeerRequests {
   readonly #peers: Pick<Peers, "request">;
 

@@ -41,7 +41,7 @@ const renderedBytesMaxDefault = 64 * 1024 * 1024;
  * the answer to the writer.
  */
 const wokenAtOnceMax = 128;
-/** The size of a rendering that does not tell its own. */
+/** The size of a rendering that does not report its own. */
 const unknownRenderingBytes = 1024;
 
 export interface QueryCacheOptions {

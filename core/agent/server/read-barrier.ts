@@ -113,7 +113,7 @@ class RequestBatcher {
   ask(question: () => Promise<unknown>): Promise<unknown> {
     if (this.#current === undefined) return this.#start(question);
     this.#next ??= this.#current
-      .catch(() => undefined) // told to those who asked it
+      .catch(() => undefined) // reported to those who asked it
       .then(() => {
         this.#next = undefined;
         return this.#start(question);

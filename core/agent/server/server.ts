@@ -1,3 +1,12 @@
+/**
+ * The server role: starts, connects and stops the components that assemble.ts builds.
+ *
+ *   raft/            the Raft node, its state machine, and recovery
+ *   store.ts         reads and writes of the catalog; forward.ts sends them to the leader
+ *   listener.ts      the server port; rpc.ts has its methods
+ *   peer-*.ts        requests to the other servers of the cluster
+ *   datacenters.ts   requests to remote datacenters
+ */
 import type { AclApi } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { Member, RoleCluster } from "../../api/cluster.ts";
@@ -105,7 +114,7 @@ export class Server implements Role {
         onMember: (member, change) => this.#onMember(member, change === "reap"),
         onWanMember: (member, change) => datacenters.onMember(change, member),
         onUserEvent: this.#options.onUserEvent,
-        onNewLeader: () => {}, // the group says so
+        onNewLeader: () => {}, // Raft reports it
       },
       port,
     );
@@ -151,7 +160,7 @@ export class Server implements Role {
     else await datacenters.store(datacenter).fireEvent(name, payload, where);
   }
 
-  /** Resolves when the catalog accepts writes, and the leader's first duties are done. */
+  /** Resolves when the catalog accepts writes, and the leader routines have started. */
   async ready(): Promise<void> {
     await this.#components.store.write({ kind: "barrier" });
     await this.#established;
@@ -220,7 +229,7 @@ export class Server implements Role {
     return serverStats({ config: this.#options.currentConfig(), raft, cluster, members, leader });
   }
 
-  /** Keeps a connection to each server that gossip, the group's configuration or a founding names. */
+  /** Keeps a connection to each server that gossip, the Raft configuration or a bootstrap attempt names. */
   #connectServers(): void {
     const { raft, bootstrap, members, peers } = this.#components;
     const all = new Map<NodeId, Location & { readonly claimed: Address[] }>();

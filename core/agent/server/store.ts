@@ -2,7 +2,7 @@
  * The store of a server. Writes go through the log. Reads wait until the catalog is as fresh as
  * their consistency demands.
  *
- *   write ──encode──► leader: group ──committed──► state machine ──► result to the proposer, watches to the waiters
+ *   write ──encode──► leader: Raft ───committed──► state machine ──► result to the proposer, watches to the waiters
  *                     follower: asks the leader to do so                     (forward.ts, large-writes.ts)
  *   read  ──fresh enough? (read-barrier.ts)──► query-cache.ts, or one evaluation
  *   for another datacenter: asks one of its servers (datacenters.ts)

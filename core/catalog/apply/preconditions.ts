@@ -17,7 +17,7 @@ const comparedMax = 8;
 
 /** Looks rows up, and notes a precondition for each. */
 export class RecordingRows implements Rows {
-  readonly premises: Precondition[] = [];
+  readonly preconditions: Precondition[] = [];
   readonly #rows: Rows;
 
   constructor(rows: Rows) {
@@ -53,12 +53,12 @@ export class RecordingRows implements Rows {
   }
 
   #note<Found extends Row>(lookUp: keyof Rows, node: string, id: string, row: Found): Found {
-    const { premises } = this;
-    for (let at = Math.max(0, premises.length - comparedMax); at < premises.length; at++) {
-      const noted = premises[at] as Precondition;
+    const { preconditions } = this;
+    for (let at = Math.max(0, preconditions.length - comparedMax); at < preconditions.length; at++) {
+      const noted = preconditions[at] as Precondition;
       if (noted[0] === lookUp && noted[1] === node && noted[2] === id) return row;
     }
-    premises.push([lookUp, node, id, namesOf(row)]);
+    preconditions.push([lookUp, node, id, namesOf(row)]);
     return row;
   }
 }

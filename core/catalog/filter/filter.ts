@@ -156,16 +156,16 @@ function operatorsOf(field: Field<never>): readonly Operator[] {
 }
 
 /** The budget, and the errors for a value that does not fit its selector. */
-interface Terms {
+interface TestOptions {
   readonly budget: Budget;
   readonly coerce: (value: string, why: string) => AgentError;
   readonly pattern: (value: string, why: string) => AgentError;
 }
 
-function compileTest(match: Match, field: Field<never>, terms: Terms): Test {
+function compileTest(match: Match, field: Field<never>, options: TestOptions): Test {
   const wanted = match.value ?? "";
-  const positive = positiveTest(match.operator, wanted, field, terms);
-  const { budget } = terms;
+  const positive = positiveTest(match.operator, wanted, field, options);
+  const { budget } = options;
   const isNegated = match.operator.includes("Not");
   return (value: never) => {
     budget.spend(stepsPerComparison);
@@ -173,19 +173,19 @@ function compileTest(match: Match, field: Field<never>, terms: Terms): Test {
   };
 }
 
-function positiveTest(operator: Operator, wanted: string, field: Field<never>, terms: Terms): Test {
+function positiveTest(operator: Operator, wanted: string, field: Field<never>, options: TestOptions): Test {
   switch (operator) {
     case "Equal":
     case "Not Equal": {
       const expected =
-        field.kind === "integer" ? toInteger(wanted, terms) : field.kind === "flag" ? toFlag(wanted, terms) : wanted;
+        field.kind === "integer" ? toInteger(wanted, options) : field.kind === "flag" ? toFlag(wanted, options) : wanted;
       return (value: unknown) => value === expected;
     }
     case "In":
     case "Not In":
       if (field.kind === "map") return (value: object | undefined) => value !== undefined && Object.hasOwn(value, wanted);
       return (value: string | readonly string[]) => {
-        terms.budget.spend(value.length / searchedPerStep);
+        options.budget.spend(value.length / searchedPerStep);
         return value.includes(wanted);
       };
     case "Is Empty":
@@ -194,24 +194,24 @@ function positiveTest(operator: Operator, wanted: string, field: Field<never>, t
     case "Matches":
     case "Not Matches": {
       const compiled = compileRegex(wanted);
-      if ("fault" in compiled) throw terms.pattern(wanted, compiled.fault);
-      terms.budget.spend(stepsPerInstruction * compiled.size);
-      return (value: string) => compiled.regex.test(value, terms.budget);
+      if ("fault" in compiled) throw options.pattern(wanted, compiled.fault);
+      options.budget.spend(stepsPerInstruction * compiled.size);
+      return (value: string) => compiled.regex.test(value, options.budget);
     }
     default:
       return unreachable(operator);
   }
 }
 
-function toFlag(value: string, terms: Terms): boolean {
+function toFlag(value: string, options: TestOptions): boolean {
   const parsed = parseBool(value);
-  if ("error" in parsed) throw terms.coerce(value, parsed.error);
+  if ("error" in parsed) throw options.coerce(value, parsed.error);
   return parsed.value;
 }
 
-function toInteger(value: string, terms: Terms): number {
+function toInteger(value: string, options: TestOptions): number {
   const parsed = parseInt64(value, 0);
-  if ("error" in parsed) throw terms.coerce(value, parsed.error);
+  if ("error" in parsed) throw options.coerce(value, parsed.error);
   return Number(parsed.value);
 }
 

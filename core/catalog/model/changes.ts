@@ -2,8 +2,8 @@
  * The change history of the catalog: the latest changes of all records, and earlier versions of
  * keys.
  *
- *   command ──► tables ──effects──► took effect? ──► change-log.ts ──► changes.ts ──► readers
- *                                                └─► kv-history.ts
+ *   command ──► tables ──effects──► took effect? ──► tables/change-log.ts ──► query/changes.ts ──► readers
+ *                                                └─► tables/kv-history.ts
  *
  * Both are replicated state, and so are their limits. So every server gives a change the same ID,
  * and a reader can go on at any server, also after a restart. docs/changes.md has the user's side.

@@ -32,7 +32,10 @@ import type { StringMap } from "../../types/json.ts";
  */
 export const commandDepthMax = 64;
 
-/** A command whose `premises` no longer hold is `rejected` as outdated. The ACL layer sets them. */
+/**
+ * A command whose preconditions no longer hold is `rejected` as outdated. The ACL layer sets them.
+ * Their key is `premises`, because existing Raft logs have it.
+ */
 export type Command = BareCommand & { readonly premises?: Preconditions };
 
 type BareCommand =
@@ -66,6 +69,7 @@ type BareCommand =
 export interface BarrierCommand {
   readonly kind: "barrier";
   /** The leader names itself here, for the stream of changes. */
+  // Existing Raft logs have the new leader under this key.
   readonly office?: { readonly leader: Leader; readonly time: LeaderTime; readonly retention: Retention };
 }
 

@@ -134,7 +134,7 @@ export interface SessionRecord extends Indexed {
   readonly isEnding?: true;
 }
 
-/** How the leader manages the servers of its group (Consul 1.8: autopilot). */
+/** How the leader manages the servers of its cluster (Consul 1.8: autopilot). */
 export interface AutopilotSettings {
   readonly cleanupDeadServers: boolean;
   /**

@@ -1,6 +1,6 @@
 /**
  * Filters one evaluation to the rows that its reader may see. That comes before filters, sorting
- * and grouping, because their results would tell about the other rows.
+ * and grouping, because their results would reveal the other rows.
  */
 import { unreachable } from "../../types/errors.ts";
 import type { Effect } from "./changes.ts";
@@ -33,7 +33,9 @@ export class ResultFilter {
   readonly visibility: Visibility;
   /** True once a row was hidden. */
   isFiltered = false;
-  /** Rows may have come or gone up to this index, without a ModifyIndex or removal that tells. */
+  /**
+   * Rows may have come or gone up to this index, without a ModifyIndex or removal that shows it.
+   */
   indexMin = 0;
   #rows = 0;
   #latest = 0;

@@ -72,7 +72,7 @@ export function* distancesFrom<Row>(
   resultFilter: ResultFilter | undefined,
 ): Steps<ReadonlyMap<string, number> | undefined> {
   if (origin === "") return undefined;
-  // An order by distance would tell where a hidden node is.
+  // An order by distance would reveal where a hidden node is.
   if (resultFilter?.visibility.shows("node", tables.nodes.get(foldedKey(origin))?.node ?? origin) === false) return undefined;
   const from = tables.coordinates.rows(foldedKey(origin));
   if (from.length === 0) return undefined;

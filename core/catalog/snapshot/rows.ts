@@ -249,7 +249,7 @@ const lists: Readonly<Record<string, readonly (readonly [name: string, test: Tes
 const indexItems: Readonly<Record<string, readonly number[]>> = { indexes: [1], tombstones: [1], kv: [5, 6], history: [5, 6] };
 
 /**
- * A phrase that tells what is wrong with a row; undefined when nothing is. Rows of tables that are
+ * A phrase that says what is wrong with a row; undefined when nothing is. Rows of tables that are
  * not listed here are not checked.
  */
 export function faultOf(table: string, row: unknown, lastIndex: LogIndex, tables: Tables): string | undefined {

@@ -33,7 +33,7 @@ interface Gap {
   readonly missing: string;
 }
 
-/** Every key of the status "left-out" is in one of these. */
+/** Every key of the status "unsupported" is in one of these. */
 export const gaps: readonly Gap[] = [
   {
     keys: ["connect.enable_mesh_gateway_wan_federation", "primary_gateways"],
@@ -57,7 +57,7 @@ export const gaps: readonly Gap[] = [
   { keys: ["log_sublevels"], missing: "parts of the log have no levels of their own; log_level applies to all" },
   {
     keys: configKeys
-      .filter(({ key, status }) => key.startsWith("telemetry.circonus_") && status === "left-out")
+      .filter(({ key, status }) => key.startsWith("telemetry.circonus_") && status === "unsupported")
       .map(({ key }) => key),
     missing: "no metrics go to Circonus; point telemetry.statsd_address at its agent",
   },

@@ -1,4 +1,4 @@
-/** The rights that each method of the server port needs while ACLs are on. */
+/** The permissions that each method of the server port needs while ACLs are on. */
 import type { Permission } from "../../acl/authorizer.ts";
 import { permissionsTo } from "../../acl/operations.ts";
 import type { AclApi } from "../../api/acl.ts";

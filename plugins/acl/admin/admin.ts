@@ -120,10 +120,12 @@ export class AclAdmin implements AclAdminApi {
     return { token, index: token?.modifyIndex ?? 1 };
   }
 
-  /** Waits until the token passes `minIndex`, gets other rights or ends, or the wait is over. */
+  /**
+   * Waits until the token passes `minIndex`, gets other permissions or ends, or the wait is over.
+   */
   async #ownChange(caller: Caller, { minIndex, wait, cancel }: Blocking): Promise<void> {
     const { catalog, acl, clock, config } = this.#options;
-    // A datacenter without tokens of its own learns of changes through the rights alone.
+    // A datacenter without tokens of its own learns of changes through the permissions alone.
     const hasPassed = (): boolean =>
       ((find(this.#options, "tokens", caller.accessor) ?? caller.grants?.token)?.modifyIndex ?? 0) > minIndex;
     if (hasPassed() || cancel?.aborted === true) return;
@@ -190,7 +192,8 @@ export class AclAdmin implements AclAdminApi {
   /** Makes the first management token. Anybody may ask the leader, so a refusal writes nothing. */
   async #bootstrap(secret: string): Promise<TokenRecord> {
     const { catalog, files, logger, routine } = this.#options;
-    // A stranger must not overtake the management token of the configuration at a new leader.
+    // An unauthenticated caller must not overtake the management token of the configuration at a
+    // new leader.
     await routine.initialise();
     const resetIndex = catalog.evaluate<"aclResetIndex">({ kind: "aclResetIndex" }).answer;
     if (resetIndex !== 0) {

@@ -40,7 +40,7 @@ export async function legacyToken(
   });
 }
 
-/** `store` has no guard. The caller checks "acl:write" before and after the wait. */
+/** `store` checks no ACLs. The caller checks "acl:write" before and after the wait. */
 export async function listLegacy(store: Pick<StoreApi, "readShared">, blocking: Blocking): Promise<AclResults["legacyList"]> {
   const [query, options] = [{ kind: "aclTokens", isLocal: false }, { consistency: "default" }] as const;
   const { meta, rendered } = await store.readShared<"aclTokens", readonly LegacyToken[]>(

@@ -10,7 +10,9 @@ import { checkedLinks, checkedSources } from "./sources.ts";
 /** A login needs no right to write, so it may store only little. */
 const metaLengthMax = 4096;
 
-/** Rejects with `permission-denied` if the method is unknown or the bearer would get no rights. */
+/**
+ * Rejects with `permission-denied` if the method is unknown or the bearer would get no permissions.
+ */
 export async function loginToken(
   options: DraftOptions,
   { authMethod, bearer, meta, source }: AclRequestOf<"login">,
@@ -35,7 +37,9 @@ export async function loginToken(
     roles: checkedLinks(options, "roles", existing("roles")),
   };
   if (Object.values(links).every((list) => list.length === 0))
-    throw new AgentError("permission-denied", { message: "Permission denied: no binding rule gives this identity any rights" });
+    throw new AgentError("permission-denied", {
+      message: "Permission denied: no binding rule gives this identity any permissions",
+    });
   const created = Math.floor(options.clock.wall());
   return newToken(options, {
     ...links,

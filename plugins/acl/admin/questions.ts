@@ -1,4 +1,6 @@
-/** Answers questions about the rights of a token. Those about another's token need "acl:read". */
+/**
+ * Answers questions about the permissions of a token. Those about another's token need "acl:read".
+ */
 import {
   anonymous,
   Callers,
@@ -38,7 +40,8 @@ export async function answer(options: QuestionOptions, question: AclQuestion, se
     return question.permissions.map((permission) => caller.authorizer.decide(permission).isAllowed);
   const accessor = question.accessor.toLowerCase();
   const isOwn = accessor === "" || accessor === caller.accessor.toLowerCase();
-  // All strangers share the anonymous token, and its denials name what the others asked for.
+  // All callers without a token share the anonymous token, and its denials name what the others
+  // asked for.
   const isShared = question.kind !== "explain" && caller.accessor === anonymous.accessor;
   if (!isOwn || isShared) options.acl.demand(caller, { resource: "acl", action: "read" });
   const subject = isOwn ? caller : await callerByAccessor(options, accessor, secret);

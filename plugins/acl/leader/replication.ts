@@ -6,7 +6,7 @@
  *   write:   end tokens ──► put policies ──► put roles ──► put tokens ──► end roles and policies
  *
  * The order keeps every link alive, because a dead link to a policy that denies would widen the
- * rights of a token. Local tokens are never touched.
+ * permissions of a token. Local tokens are never touched.
  */
 import {
   type AclCommand,
@@ -34,7 +34,7 @@ import type { AclReplication } from "../requests.ts";
 type Primary = Pick<StoreApi, "read" | "readShared"> & { call<Reply>(call: Call<Reply>, options: ReadOptions): Promise<Reply> };
 
 export interface AclReplicatorOptions extends RecordOptions, ReplicationOptions {
-  /** This server's store, without its guard. */
+  /** This server's store, without ACL checks. */
   readonly store: Pick<StoreApi, "read">;
   readonly raft: Pick<ServerContext["raft"], "write">;
   readonly datacenters: { store(datacenter: string): Primary };

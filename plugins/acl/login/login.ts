@@ -1,5 +1,5 @@
 /**
- * Logins: a credential of another system is exchanged for rights. ../admin stores the token.
+ * Logins: a credential of another system is exchanged for permissions. ../admin stores the token.
  *
  *   bearer ──jwt.ts or kubernetes.ts──► facts ──binding.ts──► identities, roles, policies
  *

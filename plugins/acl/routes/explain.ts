@@ -1,4 +1,6 @@
-/** Questions about the rights of a token: Consul's authorize, and our own explain and suggest. */
+/**
+ * Questions about the permissions of a token: Consul's authorize, and our own explain and suggest.
+ */
 import { resources } from "../../../core/agent/extension.ts";
 import { failedWith, messageOf, readJson } from "../../../core/plugin/mod.ts";
 import {

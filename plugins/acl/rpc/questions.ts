@@ -1,4 +1,7 @@
-/** Questions about the rights of a token. ACL.Authorize is Consul's; the other methods are ours. */
+/**
+ * Questions about the permissions of a token. ACL.Authorize is Consul's; the other methods are
+ * ours.
+ */
 import { type Call, denialsPerTokenMax, Fields, type NamedHandler, readCall, type Value } from "../../../core/agent/extension.ts";
 import { type Permission, unreachable } from "../../../core/plugin/mod.ts";
 import { type Explanation, permissionOf, permissionsOf, type Question, questionOf, type Suggestion } from "../questions.ts";

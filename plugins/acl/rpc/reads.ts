@@ -104,7 +104,7 @@ function resolveHandler(source: GrantsSource, table: "policies" | "roles"): RpcH
   };
 }
 
-/** An answer about one token has that token's own index, which tells nothing about others. */
+/** An answer about one token has that token's own index, which reveals nothing about others. */
 export function metaAt(index: LogIndex): Struct {
   return encodeQueryMeta({ index, knownLeader: true, lastContact: 0 });
 }

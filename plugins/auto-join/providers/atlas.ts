@@ -55,7 +55,8 @@ An agent also registers itself. -atlas-join is short for this entry.`,
         delay = renewPause(await answer);
         if (isFirst || failures > 0) logger.log("info", "Registered at the rendezvous server", { cluster: pool.toUpperCase() });
         failures = 0;
-        // Groups that formed apart, while the rendezvous server was away, find each other this way.
+        // Clusters that formed apart, while the rendezvous server was away, find each other this
+        // way.
         if (!isFirst) changed();
       } catch (error) {
         if (failures++ === 0 && !cancel.aborted)

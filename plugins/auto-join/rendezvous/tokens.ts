@@ -52,7 +52,7 @@ export class Tokens {
     return [...this.#table.rows.values()].map(({ hash, ...view }) => view).sort((a, b) => a.createdAt - b.createdAt);
   }
 
-  /** Resolves with the token's ID. The refusal does not tell which infrastructures exist. */
+  /** Resolves with the token's ID. The refusal does not reveal which infrastructures exist. */
   async authorize({ token, infrastructure }: { readonly token: string; readonly infrastructure: string }): Promise<string> {
     const row = this.#table.rows.get(token.slice(0, 2 * idBytes));
     if ((await matchesHash(token, row?.hash)) && row?.infrastructure === infrastructure) return row.id;

@@ -150,7 +150,7 @@ const update = updating(
   tokens,
   {
     description: `
-Changes the rights or the description of a token. Its secret stays. A flag such as -policy-name replaces that list, and
+Changes the permissions or the description of a token. Its secret stays. A flag such as -policy-name replaces that list, and
 -append-policy-name extends it. Lists that no flag names are kept.
 
 A command with only the flags of Consul 1.8, which has -id, acts as it does there: it empties the lists that it neither

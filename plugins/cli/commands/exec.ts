@@ -23,13 +23,13 @@ const flags = {
   ...filterFlags,
   prefix: { kind: "string", initial: "_rexec", help: "Prefix of the KV store for the job and its results." },
   shell: { kind: "bool", initial: true, help: "Run the command by a shell ($SHELL, or /bin/sh) on each node." },
-  verbose: switchFlag("Tell each step."),
+  verbose: switchFlag("Print each step."),
   wait: {
     kind: "duration",
     initial: 2000,
     help: "It is over when nothing was heard for so long; twice as long while nodes are known to be at work.",
   },
-  "wait-repl": { kind: "duration", initial: 200, help: "Pause between writing the job and telling the nodes." },
+  "wait-repl": { kind: "duration", initial: 200, help: "Pause between writing the job and notifying the nodes." },
   ...clientAndServerFlags,
 } as const;
 

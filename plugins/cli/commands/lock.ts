@@ -32,7 +32,7 @@ const flags = {
   shell: { kind: "bool", initial: true, help: "Run the child by a shell ($SHELL, or /bin/sh), so that it may be a pipeline." },
   timeout: { kind: "duration", initial: 0, help: "Give up when it is not held after so long. Default: wait forever." },
   try: { kind: "duration", initial: 0, help: "The old name of -timeout, which wins." },
-  verbose: switchFlag("Tell each step."),
+  verbose: switchFlag("Print each step."),
   ...clientAndServerFlags,
 } as const;
 

@@ -15,7 +15,7 @@ export const command = defineCommand({
   usage: "consul login [options]",
   description: `
 Shows a JWT to an auth method, and writes the secret of a new token to a file that only its owner can read. The binding
-rules of the auth method decide the token's rights. "consul logout" ends the token.`,
+rules of the auth method decide the token's permissions. "consul logout" ends the token.`,
   examples: [
     { purpose: "Log in from a build", line: "consul login -method=ci -bearer-token-file=job.jwt -token-sink-file=consul.token" },
   ],

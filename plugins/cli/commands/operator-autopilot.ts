@@ -34,14 +34,17 @@ someone else changes them at the same time.`,
       purpose: "Give new servers a vote after a minute",
       line: "consul operator autopilot set-config -server-stabilization-time=1m",
     },
-    { purpose: "Keep dead servers in the group", line: "consul operator autopilot set-config -cleanup-dead-servers=false" },
+    {
+      purpose: "Keep dead servers in the Raft configuration",
+      line: "consul operator autopilot set-config -cleanup-dead-servers=false",
+    },
   ],
   flags: {
     "cleanup-dead-servers": {
       kind: "bool",
       initial: false,
       errorStyle: "strconv",
-      help: "Whether servers that failed are taken out of the group when that leaves a majority.",
+      help: "Whether servers that failed are removed from the Raft configuration when that leaves a majority.",
     },
     "disable-upgrade-migration": {
       kind: "bool",

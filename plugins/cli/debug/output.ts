@@ -10,7 +10,7 @@ export interface DebugFile {
   readonly content: Bytes;
 }
 
-/** The files tell much about the network. */
+/** The files reveal much about the network. */
 const ownerOnly = 0o600;
 
 export async function writeFolder({ host }: CliContext, folder: string, files: AsyncIterable<DebugFile>): Promise<void> {

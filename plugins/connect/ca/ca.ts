@@ -117,7 +117,7 @@ export class Ca implements ServedCa {
     const { certificates } = tools;
     const caller = await acl.resolve(token, cancel);
     if (!mayHaveCertificate(caller, holder)) {
-      // This server may not have heard yet that the token got its rights.
+      // This server may not have heard yet that the token got its permissions.
       await store.fresh("default", cancel);
       if (!mayHaveCertificate(await acl.resolve(token, cancel), holder))
         throw denial(caller.accessor, { resource: holder === "agent" ? "node" : "service", action: "write" });

@@ -1,6 +1,6 @@
 /**
  * Keeps the requests for certificates from taking a server's thread, as after a rotation. Senders
- * take turns, because a request counts before its rights are known.
+ * take turns, because a request counts before its permissions are known.
  */
 import type { CaSettings } from "../../../core/agent/extension.ts";
 import { AgentError, type Clock, type Millis, FairSemaphore, RateLimit } from "../../../core/plugin/mod.ts";

@@ -287,7 +287,7 @@ describe("features that are left out", () => {
   it("each have a sentence that says what is missing", () => {
     const explained = gaps.flatMap(({ keys }) => keys);
     assert.equal(new Set(explained).size, explained.length);
-    const rows = configKeys.filter(({ status }) => status === "left-out").map(({ key }) => key);
+    const rows = configKeys.filter(({ status }) => status === "unsupported").map(({ key }) => key);
     assert.deepEqual(explained.sort(), rows.sort());
   });
 

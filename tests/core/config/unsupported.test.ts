@@ -13,7 +13,7 @@ const patterns = [...section.matchAll(/^\| `(.*?)` \|/gm)]
 describe("the list of keys without effect in docs/differences.md", () => {
   it("has exactly the keys that are idle or left out", () => {
     const wrong = configKeys.filter(
-      ({ key, status }) => patterns.some((pattern) => pattern.test(key)) !== (status === "idle" || status === "left-out"),
+      ({ key, status }) => patterns.some((pattern) => pattern.test(key)) !== (status === "idle" || status === "unsupported"),
     );
     assert.deepEqual(wrong, []);
   });

@@ -9,7 +9,7 @@ import { text, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { constantRandom } from "../../support/virtual-clock.ts";
 
-describe("a Raft group of three, driven by hand", () => {
+describe("a Raft cluster of three, driven by hand", () => {
   it("elects a leader, replicates a proposal, and applies it everywhere", () => {
     const ids = ["a", "b", "c"];
     const bootstrap = { servers: ids.map((id) => ({ id, address: `${id}:8300`, voter: true })) };

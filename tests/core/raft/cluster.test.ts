@@ -27,7 +27,7 @@ function runSeed(seed: number): Cluster {
   return cluster;
 }
 
-describe("a Raft group under random faults", () => {
+describe("a Raft cluster under random faults", () => {
   it(`is safe, and lives again once healed, for seeds ${seeds[0]} to ${seeds.at(-1)}`, () => {
     let events = 0;
     let acknowledged = 0;

@@ -285,8 +285,8 @@ export class SerfScript {
       case "keys":
         this.#print("keys changed");
         return;
-      case "slip":
-        this.#print(`slip ${event.way} ${event.partner}`);
+      case "fragment":
+        this.#print(`fragment ${event.way} ${event.partner}`);
         return;
       default:
         this.#print(`${event.kind} ${event.member.name}`);

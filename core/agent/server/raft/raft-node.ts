@@ -4,12 +4,12 @@
  *
  *   new ──start(): load, restore──► running ──stop()──► at rest
  *                                     │ ▲
- *                                     └─┘ found(): the first configuration, where there is no data yet
+ *                                     └─┘ bootstrap(): the first configuration, where there is no data yet
  *
  *   other servers ◄──bytes──► core/peers ◄──► receive(), send: Raft's messages
  *
  * A single server (dev mode, -bootstrap) bootstraps itself at its first start. Any
- * other server waits until its group is bootstrapped (core/agent/bootstrap), or until a leader adds
+ * other server waits until its cluster is bootstrapped (core/agent/bootstrap), or until a leader adds
  * it. Without a configuration, a Raft machine votes but never campaigns.
  */
 import type { Command, CommandResult } from "../../../catalog/model/commands.ts";
@@ -134,18 +134,18 @@ export class RaftNode {
     return this.#driver !== undefined;
   }
 
-  /** True if this server belongs, or has belonged, to a group. */
+  /** True if this server belongs, or has belonged, to a cluster. */
   get hasData(): boolean {
     const status = this.status();
     return status === undefined || status.lastIndex > 0 || status.snapshotIndex > 0;
   }
 
   /**
-   * Writes the group's first configuration, and campaigns. Does nothing if there is data. Only one
-   * server of a group may do this.
+   * Writes the cluster's first configuration, and campaigns. Does nothing if there is data. Only one
+   * server of a cluster may do this.
    */
   bootstrap(servers: readonly RaftServer[]): void {
-    this.#driver?.feed({ kind: "found", configuration: { servers } });
+    this.#driver?.feed({ kind: "bootstrap", configuration: { servers } });
   }
 
   /**
@@ -407,7 +407,7 @@ export class RaftNode {
   }
 
   /**
-   * Refuses to start a single server that is not in its own configuration. In a larger group, a
+   * Refuses to start a single server that is not in its own configuration. In a larger cluster, a
    * leader adds it again, but here nobody would.
    */
   #checkMembership(machine: RaftMachine, isAlone: boolean): void {
@@ -418,7 +418,7 @@ export class RaftNode {
     if (servers.length === 0 || servers.some((server) => server.id === nodeId)) return;
     if (isAlone)
       throw new AgentError("config-invalid", {
-        message: `The data directory belongs to another server: its Raft group is ${described} and this one is ${nodeId}. Restore the file node-id, or start with an empty data directory`,
+        message: `The data directory belongs to another server: its Raft configuration is ${described} and this one is ${nodeId}. Restore the file node-id, or start with an empty data directory`,
       });
     this.#logger.log("warn", "this server is not in its own configuration", { servers: described });
   }

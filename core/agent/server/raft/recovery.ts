@@ -1,5 +1,5 @@
 /**
- * Recovers a group that has lost its majority, when a server starts:
+ * Recovers a cluster that has lost its majority, when a server starts:
  *
  *   peers.info missing ──► peers.json removed, peers.info written         the first start: the file is a left-over
  *   peers.json there ────► read ─► raft/recovered written ─► peers.json removed ─► the log is resumed with it

@@ -14,14 +14,14 @@
  */
 import type { PageFacts } from "../../facts.ts";
 
-interface Places {
+interface BaseUrls {
   readonly api: string;
   readonly assets: string;
   /** The addresses of built files by their names, in a page that has no server. */
   readonly files?: Readonly<Record<string, string>>;
 }
 
-export const facts: PageFacts & Places = JSON.parse(document.getElementById("facts")!.textContent);
+export const facts: PageFacts & BaseUrls = JSON.parse(document.getElementById("facts")!.textContent);
 
 /** The address of the web UI, with a slash at its end. */
 export const root = new URL(document.baseURI);

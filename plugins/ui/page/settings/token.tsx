@@ -17,7 +17,9 @@ const deeds = [
   ["changeKeys", "write", "key"],
   ["operate", "read", "operator"],
 ] as const;
-const generalPermissions = deeds.flatMap(([, Access, ...resources]) => resources.map((Resource): Permission => ({ Resource, Access })));
+const generalPermissions = deeds.flatMap(([, Access, ...resources]) =>
+  resources.map((Resource): Permission => ({ Resource, Access })),
+);
 const foldersMax = Math.floor((permissionsMax - generalPermissions.length) / 2);
 
 export function Token() {

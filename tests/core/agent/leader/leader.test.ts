@@ -23,7 +23,7 @@ function world() {
     leader.onApplied(command, result);
     return result;
   };
-  const { leader: leader, sessions } = createLeader({
+  const { leader, sessions } = createLeader({
     clock,
     catalog,
     write,

@@ -1,4 +1,4 @@
-/** Tells a change in a few words, such as "card.daily 5000 → 8000". */
+/** Describes a change in a few words, such as "card.daily 5000 → 8000". */
 import { editsOf, type Versions } from "./diff.ts";
 
 export type Summary =

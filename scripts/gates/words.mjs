@@ -1,0 +1,60 @@
+// Words that the project once coined, and the standard ones that replace them.
+
+/**
+ * A pattern matches whole words in any case, also inside of an identifier: "newcomer" finds
+ * `onNewcomer`. Spellings that are stored or sent cannot change, so their patterns let them pass.
+ */
+const words = [
+  ["meeting[ _]?points?", "rendezvous server"],
+  // Scripts can read the line "stood still for N ms" of `consul members -evidence`.
+  [String.raw`standstills?|stood still(?! for \$)`, "pause or stall"],
+  ["caretakers?", "reaper"],
+  ["abreast", "concurrently"],
+  ["preludes?", "split"],
+  ["newcomers?", "new member, or enroll"],
+  ["(?:im)?patien(?:ce|t|tly)", "timeout or retry"],
+  ["dut(?:y|ies)", "leader routine"],
+  ["strangers?", "unauthenticated or unverified caller"],
+  ["veil(?:s|ed)?", "hidden"],
+  ["sight", "result filter"],
+  ["slips?", "fragment"],
+  ["founders?|foundings|(?:a|the) founding", "bootstrap"],
+  ["premise|(?:the|its|their) premises", "precondition"],
+  ["(?<!(?:FROM|INTO|EXISTS|ON) )agenda(?!_by_due)", "alarms"],
+].map(([pattern, instead]) => [new RegExp(`(?<![a-z])(?:${pattern})(?![a-z])`, "i"), instead]);
+
+/** These match as they are written. The ones that are also English words match only as types. */
+const identifiers = [
+  ["LeaderLine", "LeaderForwarder"],
+  [String.raw`\w*Founding\w*`, "Bootstrap"],
+  ["Guarded(?:Store|Writes)", "AclStore or AclWrites"],
+  ["isNarrowed", "isFiltered"],
+  ["SharedReads", "QueryCache"],
+  ["takeOffice", "recordLeader"],
+  ["Routing(?:Answers|Command|Query)", "Connect…"],
+  ["inTime", "withTimeout"],
+  ["tellMetrics", "emitMetrics"],
+  [String.raw`\w+Ground`, "…Options"],
+  ...Object.entries({
+    Access: "Authorizer",
+    Terms: "RequiredPermissions",
+    Shelf: "LruCache",
+    Leaves: "LeafCertificates",
+    Places: "FairSemaphore",
+    Refusal: "a name that says what was refused, such as CommandRejected or HttpError",
+  }).map(([name, instead]) => [`(?:class|interface|type) ${name}(?= [={]|<| extends| implements)`, instead]),
+].map(([pattern, instead]) => [new RegExp(String.raw`\b(?:${pattern})\b`), instead]);
+
+export const plantedWord = "const onNewcomer = 1;";
+
+export function retiredWords({ file, text }) {
+  return text.split("\n").flatMap((line, at) => {
+    const spaced = line.replace(/([a-z])([A-Z])/g, "$1 $2");
+    const find = (rules, where) =>
+      rules.flatMap(([pattern, instead]) => {
+        const found = pattern.exec(where);
+        return found === null ? [] : [`${file}:${at + 1}: "${found[0]}" is retired; write ${instead}`];
+      });
+    return [...find(words, spaced), ...find(identifiers, line)];
+  });
+}
