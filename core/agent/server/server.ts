@@ -243,7 +243,7 @@ export class Server implements Role {
     peers.connectTo(all);
   }
 
-  /** Answers another server of the group (peer-requests.ts). If this rejects, it gets the error. */
+  /** Answers another server of the cluster (peer-requests.ts). If this rejects, it gets the error. */
   async #answerPeer(from: NodeId, body: Bytes): Promise<Bytes> {
     const { raft, store, bootstrap } = this.#components;
     const request = decodeRequest(body);

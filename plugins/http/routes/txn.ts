@@ -200,7 +200,7 @@ function nodeTxnOp(given: DecodedFields, datacenter: string): TxnOp {
 }
 
 /** Consul 1.8 ignores these fields of a service in a transaction. */
-const leftOut = { kind: "", taggedAddresses: undefined, proxy: undefined, connectNative: false } as const;
+const unsupported = { kind: "", taggedAddresses: undefined, proxy: undefined, connectNative: false } as const;
 
 function serviceTxnOp(given: DecodedFields): TxnOp {
   const service = fields(given["Service"]) ?? {};
@@ -208,7 +208,7 @@ function serviceTxnOp(given: DecodedFields): TxnOp {
     on: "service",
     verb: textOf(given["Verb"]) as TxnVerb,
     node: textOf(given["Node"]),
-    service: { ...serviceFields(service), ...leftOut, modifyIndex: number(service["ModifyIndex"]) },
+    service: { ...serviceFields(service), ...unsupported, modifyIndex: number(service["ModifyIndex"]) },
   };
 }
 

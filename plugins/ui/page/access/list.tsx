@@ -55,8 +55,8 @@ export function List({ kind, ownId }: { kind: Kind; ownId: string | undefined })
 const uuidTail = /(?<=[\da-f]{8})(?:-[\da-f]{4}){3}-[\da-f]{12}/gi;
 
 function columnsOf(kind: Kind): readonly string[] {
-  if (kind === "tokens") return [t.description, t.rights, t.accessor, t.expires];
-  return [t.name, { policies: t.datacenters, roles: t.rights, "auth-methods": t.type }[kind], t.description];
+  if (kind === "tokens") return [t.description, t.permissionSources, t.accessor, t.expires];
+  return [t.name, { policies: t.datacenters, roles: t.permissionSources, "auth-methods": t.type }[kind], t.description];
 }
 
 function Cells({ kind, record, title, summary, isOwn }: ReturnType<typeof rowOf> & { kind: Kind; isOwn: boolean }) {

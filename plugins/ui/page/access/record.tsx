@@ -63,7 +63,7 @@ export function Facts({ record }: { record: AclRecord }) {
   const time = (text?: string) => text && timeText(Date.parse(text), "exact");
   const facts = [
     [
-      t.rights,
+      t.permissionSources,
       sourcesOf(record)
         .map(({ name }) => name)
         .join(", "),

@@ -21,7 +21,7 @@ export function Sources({ record, change, hasRoles }: Editing & { hasRoles: bool
   return (
     <>
       <div>
-        <span class="small dim">{t.rights}</span>
+        <span class="small dim">{t.permissionSources}</span>
         {sources.length === 0 && <p class="faint">{t.none}</p>}
         {sources.map(({ list, at, name, page }) => (
           <div key={list + at} class="row source">
