@@ -15,7 +15,7 @@ import { stringOf } from "../hcl/hcl.ts";
 import { parseJsonTree } from "../hcl/json-tree.ts";
 import { describe, type HclItem, type HclNode, parseHclFile } from "../hcl/parser.ts";
 import type { HclPosition, HclToken } from "../hcl/scanner.ts";
-import { AgentError } from "../types/errors.ts";
+import { AgentError, rejected } from "../types/errors.ts";
 import { type Steps, visitAll } from "../types/steps.ts";
 import { policyCharactersMax } from "../types/work-limits.ts";
 import { plainResources, type Resource, type Rule } from "./authorizer.ts";
@@ -245,5 +245,5 @@ function startOf(node: HclNode): HclPosition {
 }
 
 function refuse(message: string): never {
-  throw new AgentError("rejected", { message });
+  throw rejected(message);
 }

@@ -3,7 +3,7 @@
  * and differ only in how they write times, durations, hashes and free-form data.
  */
 import type { AclFields, AclRecords, AclRow, AclTable, Link, RuleSources } from "../catalog/model/acl-records.ts";
-import { AgentError } from "../types/errors.ts";
+import { rejected } from "../types/errors.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
 import { type JsonObject, withoutEmpty } from "../types/json.ts";
 
@@ -68,7 +68,7 @@ export function readStruct<Table extends AclTable>(table: Table, from: StructRea
 /** Throws `rejected` for a token with rules of its own: only the legacy API writes those. */
 export function readDraft(table: AclTable, from: StructReader): AclDraft {
   for (const field of table === "tokens" ? ["Rules", "Type"] : [])
-    if (from.text(field) !== "") throw new AgentError("rejected", { message: `${field} cannot be specified for this token` });
+    if (from.text(field) !== "") throw rejected(`${field} cannot be specified for this token`);
   return { table, record: readStruct(table, from), ttl: from.duration("ExpirationTTL") } as AclDraft;
 }
 

@@ -36,7 +36,7 @@ import { createHooks, type Hooks } from "../plugin/hooks.ts";
 import { type AnyPlugin, PluginHost } from "../plugin/host.ts";
 import type { Clock, Logger, LogLevel, MetricTap, Runtime, Storage } from "../ports/mod.ts";
 import { AgentTls } from "../tls/tls.ts";
-import { AgentError, messageOf } from "../types/errors.ts";
+import { AgentError, messageOf, rejected } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { exposureWarning, missingTokenWarning } from "./security-warnings.ts";
 import { AgentMetrics, metricsSettings } from "./metrics.ts";
@@ -332,7 +332,7 @@ export class Agent implements AgentApi {
   async leave(options: { readonly force?: boolean } = {}): Promise<void> {
     if (this.#left) return;
     const fault = options.force === true ? undefined : this.#role.leaveFault();
-    if (fault !== undefined) throw new AgentError("rejected", { message: fault });
+    if (fault !== undefined) throw rejected(fault);
     this.#left = true;
     this.#joins.stop();
     // The leader now takes this node out of the catalog. Anti-entropy would put it back.

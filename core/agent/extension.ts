@@ -22,12 +22,11 @@ export { callBytesMax, type CallOutcome } from "../serf/calls.ts";
 export { Fields } from "../codec/fields.ts";
 export { decode, type Encodable, encode, encodeList, Float, Malformed, type Value } from "../codec/msgpack.ts";
 export { decodeQueryMeta, decodeQueryOptions, encodeQueryMeta, requestDatacenter } from "../endpoints/wire/query-options.ts";
-export { decodeCheckedInstance, encodeCheckedInstance } from "../endpoints/wire/records.ts";
+export { decodeCheckedInstance, decodeIndexed, encodeCheckedInstance } from "../endpoints/wire/records.ts";
 export {
   encodeJsonObject,
   encodeMap,
   encodeTime,
-  indexField,
   type Struct,
   structs,
   timeField,

@@ -7,7 +7,7 @@ import type { DestinationDraft } from "../connect/service-intentions.ts";
 import { goQuote } from "../go/text.ts";
 import type { Clock, Crypto } from "../ports/mod.ts";
 import { Turns } from "../time/turns.ts";
-import { AgentError } from "../types/errors.ts";
+import { AgentError, rejected } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 
 /** The sources of IDs and times. */
@@ -71,8 +71,4 @@ export function intentionIdFault(id: string): string | undefined {
 function checkId(id: string): void {
   const fault = intentionIdFault(id);
   if (fault !== undefined) throw rejected(`Intention lookup failed: ${fault}`);
-}
-
-function rejected(message: string): AgentError {
-  return new AgentError("rejected", { message });
 }

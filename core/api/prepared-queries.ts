@@ -14,12 +14,12 @@ import {
   unlessHidden,
 } from "../catalog/model/connect-records.ts";
 import { idLookupFault } from "../catalog/model/uuid.ts";
-import { metadataProblem } from "../definitions/validate.ts";
 import { parseDuration } from "../go/duration.ts";
 import { type Crypto, uuid } from "../ports/mod.ts";
-import { AgentError } from "../types/errors.ts";
+import { AgentError, rejected } from "../types/errors.ts";
 import { queryCharactersMax, queryNameLengthMax, queryRegexpLengthMax } from "../types/work-limits.ts";
 import type { ReadMeta, ReadOptions, StoreApi, WriteOptions } from "./store.ts";
+import { metaFault } from "../catalog/model/validate-service.ts";
 
 export interface QueryExecutor {
   /** Never blocks. Rejects with `not-found` for an unknown query, and as `store.read` does. */
@@ -113,7 +113,7 @@ function problemOf(query: PreparedQuery): string | undefined {
   if (NearestN < 0) return `Bad NearestN '${NearestN}', must be >= 0`;
   if (Targets !== undefined && (NearestN > 0 || (Datacenters ?? []).length > 0))
     return "Targets cannot be populated with NearestN or Datacenters";
-  return metadataProblem(query.service.NodeMeta ?? {}, true) ?? ttlProblem(query.dnsTtl);
+  return metaFault(query.service.NodeMeta ?? {}, true) ?? ttlProblem(query.dnsTtl);
 }
 
 function ttlProblem(text: string): string | undefined {
@@ -125,8 +125,4 @@ function ttlProblem(text: string): string | undefined {
 function checkId(id: string, prefix: string): void {
   const fault = idLookupFault(id);
   if (fault !== undefined) throw rejected(`${prefix}failed prepared query lookup: index error: ${fault}`);
-}
-
-function rejected(message: string): AgentError {
-  return new AgentError("rejected", { message });
 }

@@ -22,7 +22,7 @@ import { inPieces } from "../codec/byte-transform.ts";
 import type { Compression } from "../ports/compression.ts";
 import { type Clock, type Crypto, type Logger, uuid } from "../ports/mod.ts";
 import { type Bytes, concat } from "../types/bytes.ts";
-import { AgentError, messageOf } from "../types/errors.ts";
+import { AgentError, messageOf, rejected } from "../types/errors.ts";
 import { type ConsulStateSurvey, translateConsulState } from "./consul-state.ts";
 import { decompressed, writeArchive } from "./format.ts";
 import { allOf, kindOfState, readState, type StateKind, verify } from "./verify.ts";
@@ -142,9 +142,9 @@ export class Archives {
     if (leftBehind.size === 0) return;
     const what = [...leftBehind].map(([name, count]) => `${name} (${count})`).join(", ");
     if (!partial)
-      throw new AgentError("rejected", {
-        message: `Cannot restore the snapshot: it holds what Proconsul does not keep: ${what}. Remove them in Consul and save again, or leave them behind (consul snapshot restore -partial, PUT /v1/snapshot?partial)`,
-      });
+      throw rejected(
+        `Cannot restore the snapshot: it holds what Proconsul does not keep: ${what}. Remove them in Consul and save again, or leave them behind (consul snapshot restore -partial, PUT /v1/snapshot?partial)`,
+      );
     this.#options.logger.log("warn", "the snapshot holds what is not kept here; leaving it behind", { what });
   }
 
@@ -216,7 +216,7 @@ export class Archives {
 
   async #write(command: Command): Promise<void> {
     const result: CommandResult = await this.#options.store.write(command);
-    if (result.kind === "rejected") throw new AgentError("rejected", { message: result.message });
+    if (result.kind === "rejected") throw rejected(result.message);
   }
 
   /**

@@ -4,7 +4,7 @@ import { Fields } from "../codec/fields.ts";
 import { Malformed, type Value } from "../codec/msgpack.ts";
 import { configurationFault, settingsOf } from "../connect/ca-settings.ts";
 import { decodeCaConfiguration, decodeRoot } from "../endpoints/connect-ca.ts";
-import { indexField, timeField } from "../endpoints/wire/values.ts";
+import { timeField } from "../endpoints/wire/values.ts";
 
 const recordType = { root: 13, key: 14, configuration: 15 } as const;
 export const caTypes: ReadonlySet<number> = new Set(Object.values(recordType));
@@ -52,7 +52,7 @@ export class ConsulCa {
   #signerOf({ cert }: CaRootRecord): Fields | undefined {
     return this.#all(recordType.key)
       .filter((fields) => fields.text("RootCert") === cert && fields.text("PrivateKey") !== "")
-      .sort((left, right) => indexField(right, "ModifyIndex") - indexField(left, "ModifyIndex"))[0];
+      .sort((left, right) => right.unsigned("ModifyIndex") - left.unsigned("ModifyIndex"))[0];
   }
 
   #all(wanted: number): readonly Fields[] {

@@ -23,12 +23,12 @@ import { decodeAutopilot } from "../endpoints/autopilot.ts";
 import { requestedEntry } from "../endpoints/wire/config-entry.ts";
 import { decodeIntention } from "../endpoints/wire/intention.ts";
 import { decodeQueryRecord } from "../endpoints/prepared-query.ts";
-import { indexField, stringMapField } from "../endpoints/wire/values.ts";
+import { stringMapField } from "../endpoints/wire/values.ts";
 import { decodeCheck, decodeCoordinateEntry, decodeKv, decodeServiceRecord, decodeSession } from "../endpoints/wire/records.ts";
 import type { Crypto } from "../ports/crypto.ts";
 import { unpackedArgs } from "../rpc/packed.ts";
 import { type Bytes, concat, utf8 } from "../types/bytes.ts";
-import { AgentError } from "../types/errors.ts";
+import { AgentError, rejected } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { ConsulCa, caTypes } from "./consul-ca.ts";
 
@@ -231,8 +231,8 @@ function registered(fields: Fields): readonly [table: string, row: unknown] {
       datacenter: fields.text("Datacenter"),
       taggedAddresses: stringMapField(fields, "TaggedAddresses"),
       meta: stringMapField(fields, "NodeMeta"),
-      createIndex: indexField(fields, "CreateIndex"),
-      modifyIndex: indexField(fields, "ModifyIndex"),
+      createIndex: fields.unsigned("CreateIndex"),
+      modifyIndex: fields.unsigned("ModifyIndex"),
     },
   ];
 }
@@ -240,7 +240,7 @@ function registered(fields: Fields): readonly [table: string, row: unknown] {
 function indexOf(value: Value): { readonly key: string; readonly index: LogIndex } {
   try {
     const fields = new Fields(value);
-    return { key: fields.text("Key"), index: indexField(fields, "Value") };
+    return { key: fields.text("Key"), index: fields.unsigned("Value") };
   } catch (error) {
     throw error instanceof Malformed ? malformed(error.message) : error;
   }
@@ -274,7 +274,7 @@ function topicOf(key: string): Topic | undefined {
 async function readHead(reader: ValueReader): Promise<LogIndex> {
   const index = await orRejected(async () => {
     const head = await reader.value(recordBytesMax);
-    return head === undefined ? undefined : indexField(new Fields(head), "LastIndex");
+    return head === undefined ? undefined : new Fields(head).unsigned("LastIndex");
   });
   if (index === undefined) throw malformed("it is empty");
   return index;
@@ -310,5 +310,5 @@ async function orRejected<Result>(act: () => Promise<Result>): Promise<Result> {
 }
 
 function malformed(what: string): AgentError {
-  return new AgentError("rejected", { message: `Cannot restore the snapshot: the state of Consul in it is broken: ${what}` });
+  return rejected(`Cannot restore the snapshot: the state of Consul in it is broken: ${what}`);
 }

@@ -12,7 +12,7 @@
  */
 import type { Crypto } from "../ports/crypto.ts";
 import { type Bytes, emptyBytes, equalBytes, concat, fromHex, text, toHex, utf8 } from "../types/bytes.ts";
-import { AgentError, messageOf } from "../types/errors.ts";
+import { AgentError, messageOf, rejected } from "../types/errors.ts";
 import { type TarEntry, tarEnd, tarHeader, TarFault, tarPadding, TarReader } from "./tar.ts";
 
 /** The largest compressed archive file. It is held in memory. */
@@ -302,8 +302,4 @@ function gzipText(message: string, complete: boolean): string {
   // Bytes after the end look like a second gzip file with a corrupt header. Go reports them as
   // "unexpected EOF".
   return /end of file|checksum|header check|whole buffer|junk/.test(message) ? "unexpected EOF" : "flate: corrupt input";
-}
-
-function rejected(message: string): AgentError {
-  return new AgentError("rejected", { message });
 }

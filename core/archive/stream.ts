@@ -13,7 +13,7 @@ import type { ReadMeta } from "../api/store.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import { type Bytes, concat } from "../types/bytes.ts";
-import { AgentError, messageOf } from "../types/errors.ts";
+import { AgentError, messageOf, rejected } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { decodeQueryMeta, encodeQueryMeta } from "../endpoints/wire/query-options.ts";
 import { firstByte } from "../rpc/first-byte.ts";
@@ -95,7 +95,7 @@ async function serve(
         await send(stream, response("", nothing));
         break;
       default:
-        throw new AgentError("rejected", { message: `unrecognized snapshot op ${request.unsigned("Op")}` });
+        throw rejected(`unrecognized snapshot op ${request.unsigned("Op")}`);
     }
   } catch (error) {
     await send(stream, response(messageOf(error), nothing));

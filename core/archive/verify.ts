@@ -6,7 +6,7 @@ import { Watches } from "../catalog/tables/watch.ts";
 import type { ByteSource } from "../codec/value-stream.ts";
 import type { Crypto } from "../ports/mod.ts";
 import { type Bytes, concat, text } from "../types/bytes.ts";
-import { AgentError } from "../types/errors.ts";
+import { rejected } from "../types/errors.ts";
 import { type ConsulStateSurvey, looksLikeConsulState, surveyConsulState } from "./consul-state.ts";
 import { type ArchiveMeta, readArchive } from "./format.ts";
 import { Pipe } from "./pipe.ts";
@@ -72,9 +72,9 @@ async function startOf(source: ByteSource): Promise<Bytes> {
 function formatOf(start: Bytes): StateKind["kind"] {
   if (looksLikeConsulState(start)) return "consul";
   if (text(start.subarray(0, formatWithinBytes)).includes(snapshotFormat)) return "ours";
-  throw new AgentError("rejected", {
-    message: "Cannot restore the snapshot: its state is neither Proconsul's nor Consul's. Use a file of `consul snapshot save`",
-  });
+  throw rejected(
+    "Cannot restore the snapshot: its state is neither Proconsul's nor Consul's. Use a file of `consul snapshot save`",
+  );
 }
 
 /** Returns `start`, then everything that `source` returns. */

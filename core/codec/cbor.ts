@@ -13,7 +13,7 @@
  */
 import { Encoder } from "cbor-x/encode";
 import { type Bytes, concat, utf8 } from "../types/bytes.ts";
-import { AgentError } from "../types/errors.ts";
+import { AgentError, badRequest } from "../types/errors.ts";
 
 /** How deep arrays and maps may nest. */
 export const depthMax = 72;
@@ -99,7 +99,7 @@ function encodePlain(value: unknown, mode: number, nesting: number): Bytes {
   // Return a plain view: the library returns Node's Buffer, whose `slice` shares memory.
   const plain = new Uint8Array(encoded.buffer as ArrayBuffer, encoded.byteOffset, encoded.length);
   const fault = faultIn(plain, nesting);
-  if (fault !== undefined) throw new AgentError("bad-request", { message: `Cannot encode: ${fault.what}` });
+  if (fault !== undefined) throw badRequest(`Cannot encode: ${fault.what}`);
   return plain;
 }
 

@@ -4,9 +4,10 @@ import type { JsonObject } from "../types/json.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Setting, Settings } from "./schema/decode.ts";
 import type { CheckDefinition, ServiceDefinition } from "../definitions/definitions.ts";
-import { metadataProblem, weightsProblem } from "../definitions/validate.ts";
+import { weightsProblem } from "../definitions/validate.ts";
 import { parseDuration } from "../go/duration.ts";
 import { goQuote } from "../go/text.ts";
+import { metaFault } from "../catalog/model/validate-service.ts";
 
 /**
  * Adds errors to `problems`, in Consul's words. If there are any, the caller must not use the
@@ -16,7 +17,7 @@ export function serviceFromFile(service: Settings, problems: string[]): ServiceD
   const name = text(service, "name");
   const kind = knownKinds.has(text(service, "kind")) ? text(service, "kind") : "";
   const meta = service.get("meta") as Readonly<Record<string, string>> | undefined;
-  const metaProblem = metadataProblem(meta ?? {}, kind === "connect-proxy");
+  const metaProblem = metaFault(meta, kind === "connect-proxy");
   if (metaProblem !== undefined) problems.push(`invalid meta for service ${name}: ${metaProblem}`);
 
   const weights = { passing: number(service, "weights.passing", 1), warning: number(service, "weights.warning", 1) };

@@ -11,8 +11,8 @@ import { isAny } from "./network.ts";
 import type { AgentConfig, ListenAddress } from "./config.ts";
 import { checkSnapshotCopy } from "./snapshot-copy.ts";
 import type { Settings } from "./schema/decode.ts";
-import { metadataProblem } from "../definitions/validate.ts";
 import { goQuote } from "../go/text.ts";
+import { metaFault } from "../catalog/model/validate-service.ts";
 
 export interface ValidateOptions {
   readonly settings: Settings;
@@ -50,7 +50,7 @@ export async function validateConfig(config: AgentConfig, options: ValidateOptio
   checkSnapshotCopy(config);
   checkBootstrap(config, warnings);
   checkLimits(config, options.host);
-  const meta = metadataProblem(config.nodeMeta, false);
+  const meta = metaFault(config.nodeMeta);
   refuseUnless(meta === undefined, `node_meta invalid: ${meta}`);
   const key = fromBase64(config.encrypt);
   if ("badAt" in key)

@@ -2,7 +2,7 @@
 import { formatDuration, parseDuration } from "../go/duration.ts";
 import { goQuote } from "../go/text.ts";
 import type { KeyKind } from "../ports/certificates.ts";
-import { AgentError, messageOf } from "../types/errors.ts";
+import { messageOf, rejected } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { isDeeperThan, type Json, type JsonObject, type StringMap } from "../types/json.ts";
 import { freeDepthMax } from "../types/work-limits.ts";
@@ -58,13 +58,13 @@ const configLengthMax = 64 * 1024;
 /** Throws `rejected`, with Consul's text. */
 export function settingsOf({ provider, config }: CaConfiguration): CaSettings {
   const fault = providerFault(provider);
-  if (fault !== undefined) throw new AgentError("rejected", { message: `could not initialize provider: ${fault}` });
+  if (fault !== undefined) throw rejected(`could not initialize provider: ${fault}`);
   try {
     if (JSON.stringify(config).length > configLengthMax) throw new Error(`Config is longer than ${configLengthMax} characters`);
     if (isDeeperThan(freeDepthMax + 1, config)) throw new Error(`Config is nested deeper than ${freeDepthMax} levels`);
     return checked(decoded(config));
   } catch (error) {
-    throw new AgentError("rejected", { message: `error configuring provider: ${messageOf(error)}` });
+    throw rejected(`error configuring provider: ${messageOf(error)}`);
   }
 }
 

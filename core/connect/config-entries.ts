@@ -8,7 +8,7 @@
  * discovery-chain.ts and gateways.ts have the routes and links that follow from entries.
  */
 import { goQuote } from "../go/text.ts";
-import { AgentError } from "../types/errors.ts";
+import { rejected } from "../types/errors.ts";
 import type { JsonObject, StringMap } from "../types/json.ts";
 
 type Optional<Fields> = Readonly<Partial<Fields>>;
@@ -59,7 +59,7 @@ export type ConfigEntry<Kind extends EntryKind = EntryKind> = {
 export function storedName(kind: EntryKind, name: string): string {
   if (kind !== "proxy-defaults") return name;
   if (name === "" || name === "global") return "global";
-  throw new AgentError("rejected", { message: `invalid name (${goQuote(name)}), only "global" is supported` });
+  throw rejected(`invalid name (${goQuote(name)}), only "global" is supported`);
 }
 
 /** The other services to which a router, a splitter or a resolver leads, each once. */

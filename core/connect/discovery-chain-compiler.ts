@@ -2,7 +2,7 @@
 import { parseDuration } from "../go/duration.ts";
 import { formatHash, hashInt, hashMap, hashString } from "../go/hash-structure.ts";
 import { goQuote } from "../go/text.ts";
-import { AgentError } from "../types/errors.ts";
+import { AgentError, rejected } from "../types/errors.ts";
 import { isEmpty } from "../types/json.ts";
 import { chainStepsMax, splitterDepthMax } from "../types/work-limits.ts";
 import type { ConfigEntry, Route } from "./config-entries.ts";
@@ -106,7 +106,7 @@ class Compiler {
     if (splitter === undefined) return undefined;
     const key = `splitter:${service}.default`;
     const further = [...path, key];
-    if (path.includes(key)) throw fault(`detected circular reference: [${further.join(" -> ")}]`);
+    if (path.includes(key)) throw rejected(`detected circular reference: [${further.join(" -> ")}]`);
     if (further.length > splitterDepthMax) throw this.#fault(`has more than ${splitterDepthMax} routers and splitters in a row`);
     return (splitter.Splits ?? []).flatMap(({ Weight = 0, Namespace: _, ...destination }) => {
       this.#step(key);
@@ -145,11 +145,11 @@ class Compiler {
     const { Service, ServiceSubset, Datacenter } = place;
     const Subset = member(resolver.Subsets, ServiceSubset);
     if (ServiceSubset !== undefined && Subset === undefined)
-      throw fault(`service ${goQuote(Service)} does not have a subset named ${goQuote(ServiceSubset)}`);
+      throw rejected(`service ${goQuote(Service)} does not have a subset named ${goQuote(ServiceSubset)}`);
     const externalSni = this.#find("service-defaults", Service)?.ExternalSNI;
     const feature = (resolver.Redirect && "redirects") ?? (resolver.Subsets && "subsets") ?? (resolver.Failover && "failover");
     if (externalSni !== undefined && feature !== undefined)
-      throw fault(`service ${goQuote(Service)} has an external SNI set; cannot define ${feature} for external services`);
+      throw rejected(`service ${goQuote(Service)} has an external SNI set; cannot define ${feature} for external services`);
     const Mode = externalSni !== undefined || Datacenter === this.#request.useIn ? "" : this.#meshGatewayMode(Service);
     this.#step(Mode + (Subset?.Filter ?? externalSni ?? ""));
     const ID = idOf(place);
@@ -179,7 +179,7 @@ class Compiler {
       const id = idOf(place);
       this.#step(id);
       this.#agreeOnProtocol(place.Service);
-      if (visited.has(id)) throw fault(`detected circular resolver redirect: [${[...visited, id].join(" -> ")}]`);
+      if (visited.has(id)) throw rejected(`detected circular resolver redirect: [${[...visited, id].join(" -> ")}]`);
       visited.add(id);
       const resolver: Resolver = this.#find("service-resolver", place.Service) ?? {};
       const redirected = moved(place, resolver.Redirect);
@@ -233,7 +233,7 @@ class Compiler {
   }
 
   #fault(problem: string): AgentError {
-    return fault(`discovery chain ${goQuote(this.#request.service)} ${problem}`);
+    return rejected(`discovery chain ${goQuote(this.#request.service)} ${problem}`);
   }
 }
 
@@ -281,8 +281,4 @@ function customizationHash({ OverrideMeshGateway, OverrideProtocol = "", Overrid
     OverrideConnectTimeout: hashInt(timeout.kind === "duration" ? Math.round(timeout.millis * 1e6) : 0),
   };
   return formatHash(hashMap(Object.entries(fields), hashString(""))).slice(0, 8);
-}
-
-function fault(message: string): AgentError {
-  return new AgentError("rejected", { message });
 }

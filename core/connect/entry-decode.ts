@@ -5,7 +5,7 @@
 import { formatDuration, parseDuration } from "../go/duration.ts";
 import { parseBool, parseFloat64, parseInt64 } from "../go/numbers.ts";
 import { errorList, goQuote, setOwn, wellFormed } from "../go/text.ts";
-import { AgentError } from "../types/errors.ts";
+import { AgentError, badRequest } from "../types/errors.ts";
 import { isEmpty, isObject, type Json, type JsonObject } from "../types/json.ts";
 import { sameData } from "../types/same.ts";
 import { freeDepthMax } from "../types/work-limits.ts";
@@ -43,14 +43,14 @@ export function isLaterKey(key: string): boolean {
 /** The kind that an entry claims to have. Throws `bad-request`. */
 export function statedKind(json: Json): string {
   const kind = isObject(json) ? (json["Kind"] ?? json["kind"]) : undefined;
-  if (kind === undefined) throw undecodable("Payload does not contain a kind/Kind key at the top level");
-  if (typeof kind !== "string") throw undecodable("Kind value in payload is not a string");
+  if (kind === undefined) throw badRequest("Payload does not contain a kind/Kind key at the top level");
+  if (typeof kind !== "string") throw badRequest("Kind value in payload is not a string");
   return kind;
 }
 
 /** Throws `bad-request`. */
 export function entryKindOf(kind: string): EntryKind {
-  if (!isEntryKind(kind)) throw undecodable(`invalid config entry kind: ${kind}`);
+  if (!isEntryKind(kind)) throw badRequest(`invalid config entry kind: ${kind}`);
   return kind;
 }
 
@@ -70,8 +70,8 @@ export function decodeStruct(shape: StructShape, json: Json, author: Author): Js
   const decoded = decoder.value(shape, json, "");
   const { problems, unknownKeys } = decoder;
   if (problems.length > 0)
-    throw undecodable(`${problems.length} error(s) decoding:\n\n* ${problems.slice(0, problemsShownMax).sort().join("\n* ")}`);
-  if (unknownKeys.length > 0) throw undecodable(errorList(unknownKeys.slice(0, problemsShownMax).map(unknownKey)));
+    throw badRequest(`${problems.length} error(s) decoding:\n\n* ${problems.slice(0, problemsShownMax).sort().join("\n* ")}`);
+  if (unknownKeys.length > 0) throw badRequest(errorList(unknownKeys.slice(0, problemsShownMax).map(unknownKey)));
   return decoded as JsonObject;
 }
 
@@ -184,8 +184,4 @@ function asksNothing(key: string, value: Json): boolean {
 
 function unknownKey(path: string): string {
   return `invalid config key ${goQuote(path)}${/namespace$/i.test(path) ? ", namespaces are a consul enterprise feature" : ""}`;
-}
-
-function undecodable(message: string): AgentError {
-  return new AgentError("bad-request", { message });
 }

@@ -4,7 +4,7 @@
  */
 import { errorList, goQuote } from "../go/text.ts";
 import { utf8 } from "../types/bytes.ts";
-import { AgentError } from "../types/errors.ts";
+import { rejected } from "../types/errors.ts";
 import type { Json, StringMap } from "../types/json.ts";
 import { type ConfigEntry, type Listener, type Route, storedName } from "./config-entries.ts";
 import { decodeEntry, isStored } from "./entry-decode.ts";
@@ -30,7 +30,7 @@ export function parseEntry(json: Json): ConfigEntry {
 export function checkedEntry(decoded: ConfigEntry): ConfigEntry {
   const entry = normalised(decoded);
   const [message] = faultsOf(entry);
-  if (message !== undefined) throw new AgentError("rejected", { message });
+  if (message !== undefined) throw rejected(message);
   return entry;
 }
 

@@ -3,7 +3,7 @@ import { jsonValue } from "../go/json-write.ts";
 import { errorList, goQuote } from "../go/text.ts";
 import { type Crypto, uuid } from "../ports/crypto.ts";
 import { toBase64, utf8 } from "../types/bytes.ts";
-import { AgentError } from "../types/errors.ts";
+import { rejected } from "../types/errors.ts";
 import type { EpochMillis } from "../types/ids.ts";
 import type { Json, StringMap } from "../types/json.ts";
 import { permissionFaults } from "./intention-permissions.ts";
@@ -32,7 +32,7 @@ export function intentionOf(draft: IntentionDraft, crypto: Crypto, now: EpochMil
 /** Throws `rejected`. `place` begins the text. */
 export function checkDraft(draft: IntentionDraft, place = ""): void {
   const faults = [...faultsOf(draft)].slice(0, faultsShownMax);
-  if (faults.length > 0) throw new AgentError("rejected", { message: place + errorList(faults) });
+  if (faults.length > 0) throw rejected(place + errorList(faults));
 }
 
 function* faultsOf({

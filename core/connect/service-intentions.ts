@@ -1,5 +1,5 @@
 /** The config entry `service-intentions`: a view of all intentions that have one destination. */
-import { AgentError } from "../types/errors.ts";
+import { rejected } from "../types/errors.ts";
 import type { Json, JsonObject, StringMap } from "../types/json.ts";
 import { intentionsBytesMax, intentionsPerDestinationMax } from "../types/work-limits.ts";
 import { decodeStruct } from "./entry-decode.ts";
@@ -22,11 +22,11 @@ export interface DestinationDraft {
 /** Each intention gets the entry's Meta. Throws `bad-request` or `rejected`. */
 export function decodeServiceIntentions(json: Json): DestinationDraft {
   const { Name = "", Meta = {}, Sources = [] } = decodeStruct(serviceIntentionsShape, json, "user") as Entry;
-  if (Name === "") throw invalid("Name is required");
-  if (Sources.length === 0) throw invalid("At least one source is required");
+  if (Name === "") throw rejected("Name is required");
+  if (Sources.length === 0) throw rejected("At least one source is required");
   checkSourceCount(Sources.length);
   if (JSON.stringify(Sources).length + Sources.length * JSON.stringify([Name, Meta]).length > intentionsBytesMax)
-    throw invalid(`The entry is larger than ${intentionsBytesMax} bytes. Its Name and Meta count once for each source`);
+    throw rejected(`The entry is larger than ${intentionsBytesMax} bytes. Its Name and Meta count once for each source`);
   const destination = endOf(Name);
   const drafts = Sources.map((source) => ({
     id: "",
@@ -46,11 +46,7 @@ export function decodeServiceIntentions(json: Json): DestinationDraft {
 
 /** Throws `rejected`. */
 export function checkSourceCount(count: number): void {
-  if (count > intentionsPerDestinationMax) throw invalid(tooManySources);
+  if (count > intentionsPerDestinationMax) throw rejected(tooManySources);
 }
 
 export const tooManySources = `A destination may have at most ${intentionsPerDestinationMax} intentions. Use the source "*"`;
-
-function invalid(message: string): AgentError {
-  return new AgentError("rejected", { message });
-}

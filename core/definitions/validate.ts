@@ -5,9 +5,9 @@
 import { portsFault } from "../catalog/model/ports.ts";
 import type { Weights } from "../catalog/model/records.ts";
 import { proxyProblems } from "../connect/proxy-rules.ts";
-import type { StringMap } from "../types/json.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
 import { errorList } from "../go/text.ts";
+import { metaFault } from "../catalog/model/validate-service.ts";
 
 /** Reports only the first violation, so the rules stand in Consul's order. */
 export function validateServiceDefinition(service: ServiceDefinition): string | undefined {
@@ -15,18 +15,18 @@ export function validateServiceDefinition(service: ServiceDefinition): string | 
   if (isAnyAddress(service.address)) return "Invalid service address";
   const weights = service.weights === undefined ? undefined : weightsProblem(service.weights);
   if (weights !== undefined) return `Invalid Weights: ${weights}`;
-  const meta = metadataProblem(service.meta ?? {}, false);
+  const meta = metaFault(service.meta);
   if (meta !== undefined) return `Invalid Service Meta: ${meta}`;
   const ports = portsFault(service.port, service.ports);
   if (ports !== undefined) return ports;
   const rules = proxyProblems(service);
   if (rules.length > 0) return errorList(rules);
-  const sidecarMeta = metadataProblem(service.sidecar?.meta ?? {}, false);
+  const sidecarMeta = metaFault(service.sidecar?.meta);
   if (sidecarMeta !== undefined) return `Invalid SidecarService: ${sidecarMeta}`;
-  return (
-    service.checks.reduce<string | undefined>((found, check) => found ?? serviceCheckProblem(check), undefined) ??
-    (service.sidecar?.checks ?? []).reduce<string | undefined>((found, check) => found ?? sidecarCheckProblem(check), undefined)
-  );
+  return [
+    ...service.checks.map((check) => serviceCheckProblem(check, "check")),
+    ...(service.sidecar?.checks ?? []).map((check) => serviceCheckProblem(check, "check in sidecar_service")),
+  ].find((problem) => problem !== undefined);
 }
 
 /** Checks a definition from /v1/agent/check/register. */
@@ -61,35 +61,6 @@ export function checkTypeProblem(check: CheckDefinition): string | undefined {
   return undefined;
 }
 
-const metadataPairsMax = 64;
-const metadataKeyBytesMax = 128;
-const metadataValueBytesMax = 512;
-const encoder = new TextEncoder();
-
-/**
- * Checks the metadata of a node or a service. Keys that begin with "consul-" are reserved for
- * Consul, and allowed only with `reservedAllowed`.
- */
-export function metadataProblem(meta: StringMap, reservedAllowed: boolean): string | undefined {
-  const pairs = Object.entries(meta);
-  if (pairs.length > metadataPairsMax) return `Node metadata cannot contain more than ${metadataPairsMax} key/value pairs`;
-  for (const [key, value] of pairs) {
-    const problem = pairProblem(key, value, reservedAllowed);
-    if (problem !== undefined) return `Couldn't load metadata pair ('${key}', '${value}'): ${problem}`;
-  }
-  return undefined;
-}
-
-function pairProblem(key: string, value: string, reservedAllowed: boolean): string | undefined {
-  if (key === "") return "Key cannot be blank";
-  if (!/^[a-zA-Z0-9_-]+$/.test(key)) return "Key contains invalid characters";
-  if (encoder.encode(key).length > metadataKeyBytesMax) return `Key is too long (limit: ${metadataKeyBytesMax} characters)`;
-  if (key.startsWith("consul-") && !reservedAllowed) return "Key prefix 'consul-' is reserved for internal use";
-  if (encoder.encode(value).length > metadataValueBytesMax)
-    return `Value is too long (limit: ${metadataValueBytesMax} characters)`;
-  return undefined;
-}
-
 const weightMax = 65535;
 
 export function weightsProblem(weights: Weights): string | undefined {
@@ -99,15 +70,9 @@ export function weightsProblem(weights: Weights): string | undefined {
   return undefined;
 }
 
-function serviceCheckProblem(check: CheckDefinition): string | undefined {
+function serviceCheckProblem(check: CheckDefinition, named: string): string | undefined {
   const problem = checkTypeProblem(check);
-  if (problem !== undefined) return `Invalid check: ${problem}`;
-  return isStatus(check.status) ? undefined : "Status for checks must 'passing', 'warning', 'critical'";
-}
-
-function sidecarCheckProblem(check: CheckDefinition): string | undefined {
-  const problem = checkTypeProblem(check);
-  if (problem !== undefined) return `Invalid check in sidecar_service: ${problem}`;
+  if (problem !== undefined) return `Invalid ${named}: ${problem}`;
   return isStatus(check.status) ? undefined : "Status for checks must 'passing', 'warning', 'critical'";
 }
 

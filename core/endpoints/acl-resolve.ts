@@ -9,7 +9,7 @@ import type { LogIndex } from "../types/ids.ts";
 import { batchCall } from "./acl-reads.ts";
 import { decodeAclRecord, wireNames } from "./wire/acl.ts";
 import { type Call, readCall } from "./dispatch/method.ts";
-import { indexField, pointer } from "./wire/values.ts";
+import { pointer } from "./wire/values.ts";
 
 type LinkedTable = "policies" | "roles";
 type CallServer = <Reply>(call: Call<Reply>, options: Pick<ReadOptions, "token" | "consistency">) => Promise<Reply>;
@@ -59,7 +59,7 @@ export function ownTokenCall(secret: string): Call<{ readonly token: TokenRecord
     const fields = new Fields(reply);
     const found = pointer(fields, "Token");
     const token = found === undefined ? undefined : decodeAclRecord("tokens", found);
-    return { token, index: indexField(fields, "Index") };
+    return { token, index: fields.unsigned("Index") };
   });
 }
 

@@ -9,7 +9,7 @@ import type { AutopilotApi, ClusterHealth, ServerHealth } from "../api/autopilot
 import type { LogIndex } from "../types/ids.ts";
 import { type Call, type NamedHandler, readCall, writeCall } from "./dispatch/method.ts";
 import { decodeQueryOptions, requestDatacenter } from "./wire/query-options.ts";
-import { indexField, millisField, nanoseconds, structs, encodeTime, timeField } from "./wire/values.ts";
+import { encodeTime, millisField, nanoseconds, structs, timeField } from "./wire/values.ts";
 
 export function autopilotHandlers(autopilot: AutopilotApi): readonly NamedHandler[] {
   return [
@@ -83,8 +83,8 @@ export function decodeAutopilot(fields: Fields): AutopilotRecord {
     redundancyZoneTag: fields.text("RedundancyZoneTag"),
     disableUpgradeMigration: fields.flag("DisableUpgradeMigration"),
     upgradeVersionTag: fields.text("UpgradeVersionTag"),
-    createIndex: indexField(fields, "CreateIndex"),
-    modifyIndex: indexField(fields, "ModifyIndex"),
+    createIndex: fields.unsigned("CreateIndex"),
+    modifyIndex: fields.unsigned("ModifyIndex"),
   };
 }
 
@@ -134,8 +134,8 @@ function decodeServerHealth(fields: Fields): ServerHealth {
     version: fields.text("Version"),
     leader: fields.flag("Leader"),
     lastContact: millisField(fields, "LastContact"),
-    lastTerm: indexField(fields, "LastTerm"),
-    lastIndex: indexField(fields, "LastIndex"),
+    lastTerm: fields.unsigned("LastTerm"),
+    lastIndex: fields.unsigned("LastIndex"),
     healthy: fields.flag("Healthy"),
     voter: fields.flag("Voter"),
     ...(fields.flag("ReadReplica") && { readReplica: true }),

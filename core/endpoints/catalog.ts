@@ -7,16 +7,7 @@ import type { CheckFields, LeaderTime, ServiceRecord } from "../catalog/model/re
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, encodeList } from "../codec/msgpack.ts";
 import { compareAsUtf8 } from "../types/bytes.ts";
-import {
-  type Call,
-  done,
-  type NamedHandler,
-  readCall,
-  refused,
-  type HandlerContext,
-  write,
-  writeCall,
-} from "./dispatch/method.ts";
+import { type Call, done, type HandlerContext, type NamedHandler, readCall, write, writeCall } from "./dispatch/method.ts";
 import { filteredList, listAnswers, type ReadMethod, readHandler, readHandlers } from "./dispatch/read-method.ts";
 import {
   decodeFilter,
@@ -38,6 +29,7 @@ import {
   withoutIndexes,
 } from "./wire/records.ts";
 import { encodeMap, listOrNil, pointer, stringMapField, type Struct, structs, textList } from "./wire/values.ts";
+import { rejected } from "../types/errors.ts";
 
 export function catalogHandlers(served: HandlerContext, cluster: ClusterApi): readonly NamedHandler[] {
   const byService = readHandler(served, serviceInstances);
@@ -129,7 +121,7 @@ export const nodeServiceList: ReadMethod<"nodeServices"> = {
 
 function requiredNode(fields: Fields): string {
   const node = fields.text("Node");
-  if (node === "") throw refused("Must provide node");
+  if (node === "") throw rejected("Must provide node");
   return node;
 }
 

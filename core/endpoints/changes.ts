@@ -1,10 +1,16 @@
 /** Internal.Changes and KVS.History…: the catalog's memory. Consul has none of these methods. */
-import { type Change, type ChangedRecords, type ChangeKind, type Horizon, requireKinds } from "../catalog/model/changes.ts";
+import {
+  type Change,
+  type ChangedRecords,
+  type ChangeKind,
+  type HistoryRule,
+  type Horizon,
+  requireKinds,
+} from "../catalog/model/changes.ts";
 import type { CommandResult } from "../catalog/model/commands.ts";
-import type { HistoryRule } from "../catalog/model/changes.ts";
 import type { KvRecord } from "../catalog/model/records.ts";
 import type { Fields } from "../codec/fields.ts";
-import { type Call, done, type NamedHandler, refused, type HandlerContext, write, writeCall } from "./dispatch/method.ts";
+import { type Call, done, type HandlerContext, type NamedHandler, write, writeCall } from "./dispatch/method.ts";
 import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
 import {
   decodeCheck,
@@ -20,6 +26,7 @@ import {
 } from "./wire/records.ts";
 import { exactText, pointer, type Struct } from "./wire/values.ts";
 import { signed } from "../catalog/tables/authors.ts";
+import { rejected } from "../types/errors.ts";
 
 export const changes: ReadMethod<"changes"> = {
   method: "Internal.Changes",
@@ -39,13 +46,13 @@ export const changes: ReadMethod<"changes"> = {
     const after = pointer(fields, "After");
     return {
       kind: "changes",
-      after: after && { index: after.unsigned("Index"), position: optional(after, "Position", unsigned) },
+      after: after && { index: after.unsigned("Index"), position: optional(after, "Position", () => after.unsigned("Position")) },
       resets: fields.flag("Resets"),
       kinds: optional(fields, "Kinds", () => requireKinds(fields.texts("Kinds"))),
       prefix: optional(fields, "Prefix", exactText),
       service: optional(fields, "Service", exactText),
       node: optional(fields, "Node", exactText),
-      last: optional(fields, "Last", unsigned),
+      last: optional(fields, "Last", () => fields.unsigned("Last")),
       withoutValues: fields.flag("WithoutValues"),
       withoutState: fields.flag("WithoutState"),
     };
@@ -57,7 +64,11 @@ export const kvHistory: ReadMethod<"kvHistory"> = {
   method: "KVS.History",
   kind: "kvHistory",
   encode: ({ key, version }) => ({ Key: key, Version: version ?? null }),
-  decode: (fields) => ({ kind: "kvHistory", key: exactText(fields, "Key"), version: optional(fields, "Version", unsigned) }),
+  decode: (fields) => ({
+    kind: "kvHistory",
+    key: exactText(fields, "Key"),
+    version: optional(fields, "Version", () => fields.unsigned("Version")),
+  }),
   ...listAnswers("Entries", encodeVersion, decodeVersion),
 };
 
@@ -93,10 +104,6 @@ function decodeRule(fields: Fields): HistoryRule {
 
 function optional<Value>(fields: Fields, name: string, read: (fields: Fields, name: string) => Value): Value | undefined {
   return fields.value(name) === null ? undefined : read(fields, name);
-}
-
-function unsigned(fields: Fields, name: string): number {
-  return fields.unsigned(name);
 }
 
 function encodeVersion(record: KvRecord): Struct {
@@ -154,7 +161,7 @@ function encodeChange(item: Horizon | Change): Struct {
 function decodeChange(fields: Fields): Horizon | Change {
   const [kind, time] = [fields.text("Kind"), fields.unsigned("Time")];
   if (kind === "horizon") return { kind, time };
-  if (!Object.hasOwn(codecs, kind)) throw refused(`A server sent a change of the unknown kind "${kind}". Upgrade this agent.`);
+  if (!Object.hasOwn(codecs, kind)) throw rejected(`A server sent a change of the unknown kind "${kind}". Upgrade this agent.`);
   const [, decode] = codecs[kind as ChangeKind];
   const [before, after] = [pointer(fields, "Before"), pointer(fields, "After")].map((record) => record && decode(record));
   return {

@@ -19,9 +19,10 @@ import { packed } from "../rpc/packed.ts";
 import type { RpcCall } from "../rpc/server.ts";
 import { shortRowsMax } from "../types/work-limits.ts";
 import { decodeEntryRecord, decodeShaped, encodeEntryRecord, encodeShaped, requestedEntry } from "./wire/config-entry.ts";
-import { type Call, type NamedHandler, refused, type HandlerContext, write, writeCall } from "./dispatch/method.ts";
+import { type Call, type HandlerContext, type NamedHandler, write, writeCall } from "./dispatch/method.ts";
 import { type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
 import { type Struct, structs } from "./wire/values.ts";
+import { rejected } from "../types/errors.ts";
 
 export function configEntryHandlers(served: HandlerContext): readonly NamedHandler[] {
   const took = async (command: Command, args: Fields, call: RpcCall): Promise<boolean> => {
@@ -132,7 +133,7 @@ export const serviceConfig: ReadMethod<"serviceConfig"> = {
   kind: "serviceConfig",
   encode: ({ name, upstreams }): Struct => ({ Name: name, UpstreamIDs: upstreams.map((ID) => ({ ID })) }),
   decode(fields): QueryOf<"serviceConfig"> {
-    if (fields.list("UpstreamIDs").length > shortRowsMax) throw refused(`A proxy may have at most ${shortRowsMax} upstreams`);
+    if (fields.list("UpstreamIDs").length > shortRowsMax) throw rejected(`A proxy may have at most ${shortRowsMax} upstreams`);
     const upstreams = structs(fields, "UpstreamIDs").map((upstream) => upstream.text("ID"));
     return { kind: "serviceConfig", name: fields.text("Name"), upstreams };
   },

@@ -7,7 +7,7 @@ import type { CaConfiguration } from "../connect/ca-settings.ts";
 import type { EpochMillis } from "../types/ids.ts";
 import { isObject } from "../types/json.ts";
 import type { ReadMethod } from "./dispatch/read-method.ts";
-import { decodeJson, encodeTime, indexField, stringMapField, structs, timeField } from "./wire/values.ts";
+import { decodeJson, encodeTime, stringMapField, structs, timeField } from "./wire/values.ts";
 
 type Roots = Answers["caRoots"];
 
@@ -67,8 +67,8 @@ export function decodeRoot(fields: Fields): CaRootRecord {
     cert: fields.text("RootCert"),
     intermediates: fields.texts("IntermediateCerts"),
     keyKind: { type: fields.text("PrivateKeyType"), bits: fields.unsigned("PrivateKeyBits") },
-    createIndex: indexField(fields, "CreateIndex"),
-    modifyIndex: indexField(fields, "ModifyIndex"),
+    createIndex: fields.unsigned("CreateIndex"),
+    modifyIndex: fields.unsigned("ModifyIndex"),
   };
 }
 
@@ -79,7 +79,7 @@ export function decodeCaConfiguration(fields: Fields): CaConfiguration & Indexed
     config: isObject(config) ? config : {},
     state: stringMapField(fields, "State"),
     isForced: fields.flag("ForceWithoutCrossSigning"),
-    createIndex: indexField(fields, "CreateIndex"),
-    modifyIndex: indexField(fields, "ModifyIndex"),
+    createIndex: fields.unsigned("CreateIndex"),
+    modifyIndex: fields.unsigned("ModifyIndex"),
   };
 }

@@ -6,21 +6,13 @@ import type { CoordinateEntry } from "../catalog/model/queries.ts";
 import type { Fields } from "../codec/fields.ts";
 import type { Encodable, Value } from "../codec/msgpack.ts";
 import type { CoordinateBatch } from "./coordinate-batch.ts";
-import {
-  type Call,
-  done,
-  type NamedHandler,
-  readCall,
-  refused,
-  type HandlerContext,
-  write,
-  writeCall,
-} from "./dispatch/method.ts";
+import { type Call, done, type HandlerContext, type NamedHandler, readCall, write, writeCall } from "./dispatch/method.ts";
 import { requestDatacenter } from "./wire/query-options.ts";
 import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
 import { encodeSelection } from "./dispatch/selection.ts";
 import { decodeCoordinate, decodeCoordinateEntry, encodeCoordinate, encodeCoordinateEntry } from "./wire/records.ts";
 import { structList, structs } from "./wire/values.ts";
+import { rejected } from "../types/errors.ts";
 
 export interface CoordinateServer extends HandlerContext {
   readonly cluster: ClusterApi;
@@ -81,8 +73,8 @@ export function coordinateCall(update: CoordinateEntry): Call<CommandResult> {
 export function decodeCoordinateUpdate(fields: Fields): CoordinateEntry {
   const update = decodeCoordinateEntry(fields);
   const { vec, error, adjustment, height } = update.coordinate;
-  if (vec.length !== dimensions) throw refused("incompatible coordinate");
-  if (![...vec, error, adjustment, height].every(Number.isFinite)) throw refused("invalid coordinate");
+  if (vec.length !== dimensions) throw rejected("incompatible coordinate");
+  if (![...vec, error, adjustment, height].every(Number.isFinite)) throw rejected("invalid coordinate");
   return update;
 }
 

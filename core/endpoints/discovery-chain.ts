@@ -1,6 +1,6 @@
 /** DiscoveryChain.Get. */
 import { chainShape, type DiscoveryChain, overridesShape } from "../connect/discovery-chain.ts";
-import { AgentError } from "../types/errors.ts";
+import { rejected } from "../types/errors.ts";
 import { decodeShaped, encodeShaped } from "./wire/config-entry.ts";
 import type { ReadMethod } from "./dispatch/read-method.ts";
 
@@ -14,7 +14,7 @@ export const discoveryChain: ReadMethod<"discoveryChain"> = {
   }),
   decode(fields, datacenter) {
     const service = fields.text("Name");
-    if (service === "") throw new AgentError("rejected", { message: "Must provide service name" });
+    if (service === "") throw rejected("Must provide service name");
     const compileIn = fields.text("EvaluateInDatacenter") || datacenter;
     return { kind: "discoveryChain", service, compileIn, useIn: datacenter, overrides: decodeShaped(overridesShape, fields.map) };
   },

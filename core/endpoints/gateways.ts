@@ -6,7 +6,7 @@ import { type GatewayLink, linkShape } from "../connect/gateways.ts";
 import { decodeShaped, encodeShaped } from "./wire/config-entry.ts";
 import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
 import { decodeCheckedInstance, encodeCheckedInstance } from "./wire/records.ts";
-import { indexField, type Struct } from "./wire/values.ts";
+import type { Struct } from "./wire/values.ts";
 
 export const gatewayServices: ReadMethod<"gatewayServices"> = {
   method: "Catalog.GatewayServices",
@@ -38,5 +38,5 @@ function encodeLink({ link, createIndex, modifyIndex }: GatewayLinkRecord): Stru
 function decodeLink(fields: Fields): GatewayLinkRecord {
   const link = decodeShaped(linkShape, fields.map) as GatewayLink;
   if (link.Service === undefined) throw new Malformed("the link of a gateway names no service");
-  return { link, createIndex: indexField(fields, "CreateIndex"), modifyIndex: indexField(fields, "ModifyIndex") };
+  return { link, createIndex: fields.unsigned("CreateIndex"), modifyIndex: fields.unsigned("ModifyIndex") };
 }

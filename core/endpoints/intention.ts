@@ -18,12 +18,12 @@ import { defaultIntentionAction } from "../config/acl.ts";
 import { endFields } from "../connect/intentions.ts";
 import { checkSourceCount } from "../connect/service-intentions.ts";
 import type { RpcCall, RpcHandler } from "../rpc/server.ts";
-import { unreachable } from "../types/errors.ts";
+import { rejected, unreachable } from "../types/errors.ts";
 import { decodeDraft, decodeEnd, decodeEnds, decodeIntention, encodeEnd, encodeIntention } from "./wire/intention.ts";
-import { type Call, type NamedHandler, refused, type HandlerContext, write, writeCall } from "./dispatch/method.ts";
+import { type Call, type HandlerContext, type NamedHandler, write, writeCall } from "./dispatch/method.ts";
 import { listAnswers, type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
 import { decodeFilter } from "./dispatch/selection.ts";
-import { indexField, listOrNil, pointer, structList, structs } from "./wire/values.ts";
+import { listOrNil, pointer, structList, structs } from "./wire/values.ts";
 
 const intention: ReadMethod<"intention"> = {
   method: "Intention.Get",
@@ -32,12 +32,12 @@ const intention: ReadMethod<"intention"> = {
   decode(fields) {
     const id = fields.text("IntentionID");
     const fault = intentionIdFault(id);
-    if (fault !== undefined) throw refused(fault);
+    if (fault !== undefined) throw rejected(fault);
     return { kind: "intention", id };
   },
   encodeAnswer(answer) {
     const found = unlessHidden(answer);
-    if (found === undefined) throw refused(intentionNotFound);
+    if (found === undefined) throw rejected(intentionNotFound);
     return { Intentions: [encodeIntention(found)] };
   },
   decodeAnswer: (fields) => structs(fields, "Intentions").map(decodeIntention)[0],
@@ -70,7 +70,7 @@ const intentionMatch: ReadMethod<"intentionMatch"> = {
   decode(fields) {
     const match = fields.fields("Match");
     const side = match.text("Type");
-    if (side !== "source" && side !== "destination") throw refused("Match.Type must be one of 'source' or 'destination'");
+    if (side !== "source" && side !== "destination") throw rejected("Match.Type must be one of 'source' or 'destination'");
     checkMatchedNames(match.list("Entries").length);
     return { kind: "intentionMatch", side, ends: structs(match, "Entries").map(decodeEnd) };
   },
@@ -93,7 +93,7 @@ const intentionCheck: ReadMethod<"intentionCheck"> = {
   encode: (query) => ({ Check: endFields(query) }),
   decode(fields) {
     const check = pointer(fields, "Check");
-    if (check === undefined) throw refused("Check must be specified on args");
+    if (check === undefined) throw rejected("Check must be specified on args");
     checkSourceType(check.text("SourceType"));
     return { kind: "intentionCheck", ...decodeEnds(check), defaultAction: "deny" };
   },
@@ -150,7 +150,7 @@ export function intentionCall(command: IntentionCommand): Call<CommandResult> {
 async function apply(served: HandlerContext & IdAndTimeSource, args: Fields, call: RpcCall): Promise<string | boolean> {
   const [op, draft] = [args.text("Op"), decodeDraft(args.fields("Intention"))];
   if (op === "create" || op === "update") return replyOf(await write(served, intentionPut(served, op, draft), args, call));
-  if (op !== "delete") throw refused(`Invalid Intention operation: ${op}`);
+  if (op !== "delete") throw rejected(`Invalid Intention operation: ${op}`);
   if (!replyOf(await write(served, intentionDelete(draft.id), args, call))) throw notDeleted(draft.id);
   return draft.id;
 }
@@ -158,7 +158,7 @@ async function apply(served: HandlerContext & IdAndTimeSource, args: Fields, cal
 function decodeReplace(stamping: IdAndTimeSource, args: Fields): Promise<Command> {
   checkSourceCount(args.list("Intentions").length);
   const given = { destination: decodeEnd(args.fields("Destination")), drafts: structs(args, "Intentions").map(decodeDraft) };
-  return intentionsReplace(stamping, given, args.value("Index") === null ? undefined : indexField(args, "Index"));
+  return intentionsReplace(stamping, given, args.value("Index") === null ? undefined : args.unsigned("Index"));
 }
 
 /** The stored ID, or whether the command took effect. */

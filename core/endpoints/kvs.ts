@@ -4,8 +4,8 @@ import type { KvRecord } from "../catalog/model/records.ts";
 import { type Fields, textOf } from "../codec/fields.ts";
 import type { Value } from "../codec/msgpack.ts";
 import { emptyBytes } from "../types/bytes.ts";
-import { unreachable } from "../types/errors.ts";
-import { type Call, type NamedHandler, refused, type HandlerContext, write, writeCall } from "./dispatch/method.ts";
+import { rejected, unreachable } from "../types/errors.ts";
+import { type Call, type HandlerContext, type NamedHandler, write, writeCall } from "./dispatch/method.ts";
 import { requestDatacenter } from "./wire/query-options.ts";
 import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
 import { decodeKv, encodeKv } from "./wire/records.ts";
@@ -95,7 +95,7 @@ function kvArgs(op: string, entry: Partial<KvRecord>): Struct {
 export function decodeKvOp(fields: Fields): KvOp {
   const name = fields.text("Op");
   const { key, value, flags, modifyIndex: index, session = "" } = decodeKv(fields.fields("DirEnt"));
-  if (key === "" && name !== "delete-tree") throw refused("Must provide key");
+  if (key === "" && name !== "delete-tree") throw rejected("Must provide key");
   switch (name) {
     case "set":
       return { op: "set", key, value, flags };
@@ -112,7 +112,7 @@ export function decodeKvOp(fields: Fields): KvOp {
     case "delete-tree":
       return { op: "deleteTree", prefix: key };
     default:
-      throw refused(`Invalid KVS operation '${name}'`);
+      throw rejected(`Invalid KVS operation '${name}'`);
   }
 }
 

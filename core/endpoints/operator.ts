@@ -6,9 +6,10 @@ import type { ClusterApi, RaftPeer } from "../api/cluster.ts";
 import { Fields } from "../codec/fields.ts";
 import { goQuote } from "../go/text.ts";
 import type { NodeId } from "../types/ids.ts";
-import { type Call, type NamedHandler, readCall, refused, writeCall } from "./dispatch/method.ts";
+import { type Call, type NamedHandler, readCall, writeCall } from "./dispatch/method.ts";
 import { decodeQueryOptions, requestDatacenter } from "./wire/query-options.ts";
 import { type Struct, structs } from "./wire/values.ts";
+import { rejected } from "../types/errors.ts";
 
 export function operatorHandlers(cluster: ClusterApi): readonly NamedHandler[] {
   return [
@@ -64,7 +65,7 @@ export function removeServerCall(id: NodeId): Call<void> {
 
 async function remove(cluster: ClusterApi, token: string, wanted: (peer: RaftPeer) => boolean, named: string): Promise<Struct> {
   const peer = (await cluster.raftServers({ consistency: "default", token })).find(wanted);
-  if (peer === undefined) throw refused(`${named} was not found in the Raft configuration`);
+  if (peer === undefined) throw rejected(`${named} was not found in the Raft configuration`);
   await cluster.removeRaftServer(peer.id, { token });
   return {};
 }

@@ -9,7 +9,7 @@ import type { RpcHandler } from "../rpc/server.ts";
 import { type Call, type NamedHandler, type HandlerContext, writeCall } from "./dispatch/method.ts";
 import { requestDatacenter } from "./wire/query-options.ts";
 import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
-import { decodeJson, indexField, type Struct, structs } from "./wire/values.ts";
+import { decodeJson, type Struct, structs } from "./wire/values.ts";
 
 const preparedQuery: ReadMethod<"preparedQuery"> = {
   method: "PreparedQuery.Get",
@@ -70,8 +70,8 @@ export function decodeQuery(fields: Fields): PreparedQuery {
 export function decodeQueryRecord(fields: Fields): PreparedQueryRecord {
   return {
     ...decodeQuery(fields),
-    createIndex: indexField(fields, "CreateIndex"),
-    modifyIndex: indexField(fields, "ModifyIndex"),
+    createIndex: fields.unsigned("CreateIndex"),
+    modifyIndex: fields.unsigned("ModifyIndex"),
   };
 }
 

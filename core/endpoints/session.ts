@@ -4,20 +4,12 @@ import { sessionFault } from "../catalog/model/validate-session.ts";
 import { Fields, textOf } from "../codec/fields.ts";
 import { type Crypto, uuid } from "../ports/crypto.ts";
 import type { RpcCall } from "../rpc/server.ts";
-import {
-  type Call,
-  done,
-  type NamedHandler,
-  readCall,
-  refused,
-  type HandlerContext,
-  write,
-  writeCall,
-} from "./dispatch/method.ts";
+import { type Call, done, type HandlerContext, type NamedHandler, readCall, write, writeCall } from "./dispatch/method.ts";
 import { encodeQueryMeta, requestDatacenter } from "./wire/query-options.ts";
 import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
 import { decodeSession, encodeSession, withoutIndexes } from "./wire/records.ts";
 import { type Struct, structs } from "./wire/values.ts";
+import { rejected } from "../types/errors.ts";
 
 /** Old servers read `Session`, and new ones read `SessionID`. */
 function encodeId(id: string): Struct {
@@ -98,7 +90,7 @@ async function apply(served: SessionServer, args: Fields, call: RpcCall): Promis
     return "";
   }
   const fault = sessionFault(request.session, config().sessionTtlMin);
-  if (fault !== undefined) throw refused(fault);
+  if (fault !== undefined) throw rejected(fault);
   const created = { ...request.session, id: uuid(crypto) };
   const result = await write(served, { kind: "sessionCreate", session: created, now: store.now() }, args, call);
   return result.kind === "session" ? result.id : created.id;
@@ -116,8 +108,8 @@ export function decodeSessionOp(fields: Fields): SessionOp {
   const name = fields.text("Op");
   const { id, ...given } = withoutIndexes(decodeSession(fields.fields("Session")));
   if (name === "create") return { op: "create", session: given };
-  if (name !== "destroy") throw refused(`Invalid Session operation '${name}'`);
-  if (id === "") throw refused("Must provide ID");
+  if (name !== "destroy") throw rejected(`Invalid Session operation '${name}'`);
+  if (id === "") throw rejected("Must provide ID");
   return { op: "destroy", id };
 }
 

@@ -7,7 +7,7 @@ import { Malformed } from "../codec/msgpack.ts";
 import { formatDuration, parseDuration } from "../go/duration.ts";
 import type { LogIndex, Millis, Term } from "../types/ids.ts";
 import { type Call, type NamedHandler, readCall } from "./dispatch/method.ts";
-import { indexField, textList } from "./wire/values.ts";
+import { textList } from "./wire/values.ts";
 
 /** The state of a server's log. */
 export interface RaftStats {
@@ -49,7 +49,7 @@ export const peersCall: Call<readonly string[]> = readCall("Status.Peers", {}, t
 export const raftStatsCall: Call<RaftStats> = readCall("Status.RaftStats", {}, (reply) => {
   const fields = new Fields(reply);
   const lastContact = decodeContact(fields.text("LastContact"));
-  return { lastContact, lastIndex: indexField(fields, "LastIndex"), lastTerm: indexField(fields, "LastTerm") };
+  return { lastContact, lastIndex: fields.unsigned("LastIndex"), lastTerm: fields.unsigned("LastTerm") };
 });
 
 /** Consul writes "0" for the leader, and "never" for a server that never heard from one. */

@@ -6,8 +6,8 @@ import { type Encodable, Malformed, type Value } from "../codec/msgpack.ts";
 import type { Command, CommandResult, TxnKvVerb, TxnOp, TxnResult, TxnVerb } from "../catalog/model/commands.ts";
 import type { KvRecord, LeaderTime } from "../catalog/model/records.ts";
 import { cutMessage, type TxnOutcome, txnOpsMax } from "../catalog/apply/txn.ts";
-import { AgentError, unreachable } from "../types/errors.ts";
-import { type Call, type NamedHandler, refused, type HandlerContext, write, writeCall } from "./dispatch/method.ts";
+import { AgentError, rejected, unreachable } from "../types/errors.ts";
+import { type Call, type HandlerContext, type NamedHandler, write, writeCall } from "./dispatch/method.ts";
 import { type ReadMethod } from "./dispatch/read-method.ts";
 import {
   decodeCheck,
@@ -42,7 +42,7 @@ export const txnRead: ReadMethod<"txnRead"> = {
     whole: (results) => ({ results, errors: [] }),
     refuse: (fields) => {
       const [first] = decodeTxnOutcome(fields).errors;
-      if (first !== undefined) throw refused(first.what);
+      if (first !== undefined) throw rejected(first.what);
     },
   },
   withoutIndex: true,
@@ -59,8 +59,8 @@ export function decodeTxn(fields: Fields, now: LeaderTime): Command {
 }
 
 export function encodeTxnResult(result: CommandResult): Struct {
-  if (result.kind !== "txn") throw refused("the transaction gave no result");
-  if (result.isCut === true) throw refused(cutMessage);
+  if (result.kind !== "txn") throw rejected("the transaction gave no result");
+  if (result.isCut === true) throw rejected(cutMessage);
   return encodeTxnOutcome(result);
 }
 
@@ -93,7 +93,7 @@ function encodeOp(op: TxnOp): Struct {
 /** Throws `Malformed`, or `rejected` if an operation is of no known kind. */
 function decodeTxnOps(fields: Fields): readonly TxnOp[] {
   const given = structs(fields, "Ops");
-  if (given.length > txnOpsMax) throw refused(`Transaction contains too many operations (${given.length} > ${txnOpsMax})`);
+  if (given.length > txnOpsMax) throw rejected(`Transaction contains too many operations (${given.length} > ${txnOpsMax})`);
   return given.map(decodeOp);
 }
 
@@ -121,7 +121,7 @@ function decodeOp(fields: Fields): TxnOp {
   }
   if (pointer(fields, "Session") !== undefined || pointer(fields, "Intention") !== undefined)
     throw new AgentError("not-supported", { message: "Transactions on sessions and intentions are not supported" });
-  throw refused("no operation specified");
+  throw rejected("no operation specified");
 }
 
 // ---- Outcomes

@@ -8,10 +8,8 @@
  *            | "example.com" | "example.com:80" a domain with everything below it
  *            | ".example.com" | "*.example.com" only what is below it
  */
-import type { Bytes } from "../types/bytes.ts";
-import { equalBytes } from "../types/bytes.ts";
-import type { HttpUrl } from "./http-url.ts";
-import { parseHttpUrl } from "./http-url.ts";
+import { type Bytes, equalBytes } from "../types/bytes.ts";
+import { type HttpUrl, parseHttpUrl } from "./http-url.ts";
 import { networkContains, parseNetwork, parseUnmappedIp } from "./ip.ts";
 
 export interface HttpProxy {

@@ -4,7 +4,7 @@
  * check, and they rewrite paths with "//", "." and "..".
  */
 import { utf8 } from "../types/bytes.ts";
-import { AgentError } from "../types/errors.ts";
+import { badRequest } from "../types/errors.ts";
 import { parseIp } from "./ip.ts";
 
 export interface HttpUrl {
@@ -33,12 +33,12 @@ export function withoutToken(url: string): string {
 /** Throws `bad-request` in Go's words if the URL is malformed or not for HTTP. */
 export function parseHttpUrl(text: string): HttpUrl {
   const scheme = /^([A-Za-z][A-Za-z0-9+.-]*):/.exec(text)?.[1]?.toLowerCase() ?? "";
-  if (scheme !== "http" && scheme !== "https") throw bad(`unsupported protocol scheme "${scheme}"`);
+  if (scheme !== "http" && scheme !== "https") throw badRequest(`unsupported protocol scheme "${scheme}"`);
   const parts = /^[^:]*:(?:\/\/([^/?#]*))?([^?#]*)(\?[^#]*)?/.exec(text) as RegExpExecArray;
   const [whole = "", path = "", query = ""] = parts.slice(1);
   const at = whole.lastIndexOf("@");
   const { host, port, authority } = parseAuthority(whole.slice(at + 1));
-  if (authority === "") throw bad("http: no Host in request URL");
+  if (authority === "") throw badRequest("http: no Host in request URL");
   const secure = scheme === "https";
   return {
     secure,
@@ -79,10 +79,10 @@ function withoutDotSegments(path: string): string {
 function parseAuthority(given: string): { readonly host: string; readonly port: number | undefined; readonly authority: string } {
   // The port follows the last colon, so "::1:8080" is "[::1]:8080".
   const match = /^(?:\[([^[\]]*)\]|([^[\]]*?))(?::([^:\]]*))?$/.exec(given);
-  if (match === null) throw bad(`invalid host ${JSON.stringify(given)}`);
-  if (match[2]?.includes(":") && parseIp(match[2]) === undefined) throw bad(`invalid host ${JSON.stringify(given)}`);
+  if (match === null) throw badRequest(`invalid host ${JSON.stringify(given)}`);
+  if (match[2]?.includes(":") && parseIp(match[2]) === undefined) throw badRequest(`invalid host ${JSON.stringify(given)}`);
   const port = match[3] ?? "";
-  if (!/^\d*$/.test(port) || Number(port) > 65_535) throw bad(`invalid port ${JSON.stringify(`:${port}`)} after host`);
+  if (!/^\d*$/.test(port) || Number(port) > 65_535) throw badRequest(`invalid port ${JSON.stringify(`:${port}`)} after host`);
   // The zone of an IPv6 address begins with an escaped "%" in URLs. It means nothing to a server.
   const host = match[1]?.replace(/%25/, "%") ?? asciiHost(match[2] ?? "");
   const shown = host.includes(":") ? `[${host.replace(/%.*$/, "")}]` : host;
@@ -95,7 +95,7 @@ function asciiHost(host: string): string {
   try {
     return new URL(`http://${host}/`).hostname;
   } catch {
-    throw bad(`invalid host ${JSON.stringify(host)}`);
+    throw badRequest(`invalid host ${JSON.stringify(host)}`);
   }
 }
 
@@ -118,8 +118,4 @@ function credentialsIn(given: string): string {
   } catch {
     return decoded;
   }
-}
-
-function bad(message: string): AgentError {
-  return new AgentError("bad-request", { message });
 }

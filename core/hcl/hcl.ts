@@ -16,7 +16,7 @@
  * Accepted input and error texts are those of Consul 1.8. The examples in
  * tests/cases/config/files.txt test them.
  */
-import { AgentError, messageOf } from "../types/errors.ts";
+import { badRequest, messageOf } from "../types/errors.ts";
 import { setOwn } from "../go/text.ts";
 import { finish } from "../types/steps.ts";
 import { describe, type HclItem, type HclNode, parseHclFile } from "./parser.ts";
@@ -38,7 +38,7 @@ export const sourceCharactersMax = 4 * 1024 * 1024;
  * Throws `AgentError("bad-request")` with Consul's text, which is mostly "At LINE:COLUMN: problem".
  */
 export function parseHcl(text: string): HclObject {
-  if (text.length > sourceCharactersMax) throw refuse(`longer than ${sourceCharactersMax} characters`);
+  if (text.length > sourceCharactersMax) throw badRequest(`longer than ${sourceCharactersMax} characters`);
   if (text.trimStart().startsWith("{")) return jsonObject(text);
   return decodeObject(finish(parseHclFile(text)), {}, "root", undefined);
 }
@@ -47,7 +47,7 @@ function jsonObject(text: string): HclObject {
   try {
     return parseJson(text) as HclObject;
   } catch (error) {
-    throw refuse(messageOf(error));
+    throw badRequest(messageOf(error));
   }
 }
 
@@ -55,7 +55,7 @@ function decodeObject(items: readonly HclItem[], into: HclObject, name: string, 
   const labelled = new Set<string>();
   for (const item of items) {
     const first = item.keys[0];
-    if (first === undefined) throw refuse(describe(at, `${name}: map must have string keys`));
+    if (first === undefined) throw badRequest(describe(at, `${name}: map must have string keys`));
     const key = keyOf(first);
     if (labelled.has(key)) continue;
     const fieldName = `${name}.${key}`;
@@ -95,7 +95,7 @@ function withoutFirstKey(items: readonly HclItem[], key: string): readonly HclIt
  */
 function decodeNode(node: HclNode, before: HclValue | undefined, name: string, inList: boolean): HclValue {
   if (Array.isArray(before)) {
-    if (node.kind === "literal") throw refuse(describe(node, "unknown slice type: *ast.LiteralType"));
+    if (node.kind === "literal") throw badRequest(describe(node, "unknown slice type: *ast.LiteralType"));
     const more = decodeNode(node, undefined, name, false);
     for (const value of more as HclValue[]) before.push(value);
     return before;
@@ -145,7 +145,7 @@ function literalLike(before: HclValue, node: HclNode & { readonly kind: "literal
 function refuseUnless(fits: boolean, node: HclNode, name: string, before: HclValue | undefined): void {
   if (fits) return;
   const type = node.kind === "object" ? "ObjectType" : node.kind === "list" ? "ListType" : "LiteralType";
-  throw refuse(describe(node, `${name}: unknown type${typeof before === "string" ? " for string" : ""} *ast.${type}`));
+  throw badRequest(describe(node, `${name}: unknown type${typeof before === "string" ? " for string" : ""} *ast.${type}`));
 }
 
 function keyOf(token: HclToken): string {
@@ -155,22 +155,18 @@ function keyOf(token: HclToken): string {
 /** The value of a STRING or HEREDOC. Throws `bad-request` if an escape is malformed. */
 export function stringOf(token: HclToken): string {
   const value = unquoteHcl(token);
-  if (value === undefined) throw refuse(describe(token, `string cannot be unquoted: ${token.text}`));
+  if (value === undefined) throw badRequest(describe(token, `string cannot be unquoted: ${token.text}`));
   return value;
 }
 
 function integer(text: string): number {
   const parsed = parseInt64(text, 0);
-  if ("error" in parsed) throw refuse(parsed.error);
+  if ("error" in parsed) throw badRequest(parsed.error);
   return Number(parsed.value);
 }
 
 function float(text: string): number {
   const parsed = parseFloat64(text);
-  if ("error" in parsed) throw refuse(parsed.error);
+  if ("error" in parsed) throw badRequest(parsed.error);
   return parsed.value;
-}
-
-function refuse(message: string): AgentError {
-  return new AgentError("bad-request", { message });
 }

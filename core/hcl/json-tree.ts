@@ -3,7 +3,7 @@
  * key, and accepts a comma before a closing bracket, as Consul does in the rules of a policy.
  */
 import { parseJson } from "../go/json.ts";
-import { AgentError, messageOf } from "../types/errors.ts";
+import { badRequest, messageOf } from "../types/errors.ts";
 import { rowsBetweenPauses, type Steps } from "../types/steps.ts";
 import { depthMax, describe, type HclItem, type HclNode } from "./parser.ts";
 import type { HclPosition, HclToken } from "./scanner.ts";
@@ -101,6 +101,6 @@ class JsonTree {
   }
 
   #fail(problem: string): never {
-    throw new AgentError("bad-request", { message: describe(this.#at, problem) });
+    throw badRequest(describe(this.#at, problem));
   }
 }

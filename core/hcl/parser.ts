@@ -11,7 +11,7 @@
  * silently drops an assignment that the end of the file cuts off, and ignores extra commas in a
  * list.
  */
-import { AgentError } from "../types/errors.ts";
+import { badRequest } from "../types/errors.ts";
 import { rowsBetweenPauses, type Steps } from "../types/steps.ts";
 import { type HclPosition, HclScanner, type HclToken } from "./scanner.ts";
 
@@ -72,8 +72,8 @@ class HclParser {
       failure = thrown.failure;
     }
     const problem = this.#scanner.problem;
-    if (problem !== undefined) throw refuse(describe(problem, problem.problem));
-    if (failure?.kind === "error") throw refuse(describe(failure.position, failure.problem));
+    if (problem !== undefined) throw badRequest(describe(problem, problem.problem));
+    if (failure?.kind === "error") throw badRequest(describe(failure.position, failure.problem));
     return items;
   }
 
@@ -270,8 +270,4 @@ class HclParser {
 
 export function describe(position: HclPosition | undefined, problem: string): string {
   return position === undefined ? `At -: ${problem}` : `At ${position.line}:${position.column}: ${problem}`;
-}
-
-function refuse(message: string): AgentError {
-  return new AgentError("bad-request", { message });
 }

@@ -9,7 +9,7 @@
 import { type Clock, runNext, runSoon } from "../ports/clock.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
-import { AgentError } from "../types/errors.ts";
+import { AgentError, badRequest } from "../types/errors.ts";
 
 export const frameType = {
   /** The first frame in both directions. Its body is CBOR; see handshake.ts. */
@@ -77,9 +77,8 @@ export class FrameReader {
     const head = this.#bytes;
     const length = new DataView(head.buffer, head.byteOffset, 4).getUint32(0);
     const type = head[4] as number;
-    if (length > bytesMax)
-      throw new AgentError("bad-request", { message: `a frame of ${length} bytes exceeds the limit of ${bytesMax}` });
-    if (!(await this.#fill(headBytes + length))) throw new AgentError("bad-request", { message: "a frame was cut short" });
+    if (length > bytesMax) throw badRequest(`a frame of ${length} bytes exceeds the limit of ${bytesMax}`);
+    if (!(await this.#fill(headBytes + length))) throw badRequest("a frame was cut short");
     const body = this.#bytes.subarray(headBytes, headBytes + length);
     this.#bytes = this.#bytes.subarray(headBytes + length);
     return { type, body };
@@ -96,7 +95,7 @@ export class FrameReader {
       const chunk = await this.#stream.read();
       if (chunk === undefined) {
         if (length === 0) return false;
-        throw new AgentError("bad-request", { message: "a frame was cut short" });
+        throw badRequest("a frame was cut short");
       }
       parts.push(chunk);
       length += chunk.length;

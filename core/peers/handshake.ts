@@ -9,7 +9,7 @@
 import { encode, tryDecode } from "../codec/cbor.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import type { Bytes } from "../types/bytes.ts";
-import { AgentError, type ErrorCode, leadershipLost } from "../types/errors.ts";
+import { AgentError, type ErrorCode, leadershipLost, rejected } from "../types/errors.ts";
 import { checkedInteger, type LogIndex, type NodeId } from "../types/ids.ts";
 import { encodeFrame, type FrameReader, frameType } from "./frames.ts";
 
@@ -58,8 +58,8 @@ export async function greet(stream: ByteStream, reader: FrameReader, hello: Hell
   const frame = await reader.read(helloBytesMax);
   if (frame?.type === frameType.failure) throw decodeFailure(frame.body);
   const answer = frame?.type === frameType.hello ? decodeHello(frame.body) : undefined;
-  if (answer === undefined) throw new AgentError("rejected", { message: "no server of this kind answers there" });
-  if (answer.from !== hello.to) throw new AgentError("rejected", { message: `another server answers there: ${answer.from}` });
+  if (answer === undefined) throw rejected("no server of this kind answers there");
+  if (answer.from !== hello.to) throw rejected(`another server answers there: ${answer.from}`);
   return answer;
 }
 

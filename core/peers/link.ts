@@ -18,7 +18,7 @@ import type { ByteStream, Streams } from "../ports/streams.ts";
 import type { Logger } from "../ports/telemetry.ts";
 import { CancelSource } from "../time/cancel-source.ts";
 import type { Bytes } from "../types/bytes.ts";
-import { AgentError, messageOf } from "../types/errors.ts";
+import { AgentError, badRequest, messageOf, rejected } from "../types/errors.ts";
 import type { Millis, NodeId } from "../types/ids.ts";
 import { encodeFrame, FrameReader, frameType, Outbox, takeNumber } from "./frames.ts";
 import { decodeFailure, decodePong, greet, type Hello, type ServerStatus, sendBytesMax } from "./handshake.ts";
@@ -212,7 +212,7 @@ export class Link {
       const hello = await greet(stream, reader, this.#options.hello());
       timer.cancel();
       const reason = at === this.#at ? refusal(at, hello) : "the server has another address now";
-      if (reason !== undefined) throw new AgentError("rejected", { message: reason });
+      if (reason !== undefined) throw rejected(reason);
       if (this.#life !== undefined && this.#life !== hello.life) {
         this.#kept = []; // they were meant for the process that is gone
         onGone();
@@ -274,7 +274,7 @@ export class Link {
       }
       if (frame.type !== frameType.answer && frame.type !== frameType.failure) continue;
       const numbered = takeNumber(frame.body);
-      if (numbered === undefined) throw new AgentError("bad-request", { message: "an answer without a number" });
+      if (numbered === undefined) throw badRequest("an answer without a number");
       const asked = this.#asked.get(numbered.id);
       if (asked === undefined) continue; // the answer came after the timeout
       this.#asked.delete(numbered.id);

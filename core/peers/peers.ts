@@ -23,7 +23,7 @@ import type { Random } from "../ports/random.ts";
 import type { ByteStream, Streams } from "../ports/streams.ts";
 import type { Logger } from "../ports/telemetry.ts";
 import type { Bytes } from "../types/bytes.ts";
-import { AgentError } from "../types/errors.ts";
+import { AgentError, badRequest, rejected, shuttingDown } from "../types/errors.ts";
 import type { LogIndex, Millis, NodeId } from "../types/ids.ts";
 import { dataFormat } from "../version.ts";
 import { encodeFrame, FrameReader, frameType, Outbox, takeNumber } from "./frames.ts";
@@ -205,7 +205,7 @@ export class Peers {
           break;
         case frameType.request: {
           const request = takeNumber(frame.body);
-          if (request === undefined) throw new AgentError("bad-request", { message: "a request without a number" });
+          if (request === undefined) throw badRequest("a request without a number");
           if (open >= requestsMax) {
             const error = new AgentError("rate-limited", { message: `${requestsMax} requests are already in progress` });
             outbox.push(encodeFrame(frameType.failure, encodeFailure(error), request.id), false);
@@ -274,7 +274,7 @@ export class Peers {
         return hello;
       }
       this.#logRefusal(stream.remote, refusal ?? "");
-      stream.write(encodeFrame(frameType.failure, encodeFailure(new AgentError("rejected", { message: refusal ?? "" }))));
+      stream.write(encodeFrame(frameType.failure, encodeFailure(rejected(refusal ?? ""))));
       await stream.closeWrite();
       return undefined;
     } finally {
@@ -306,7 +306,7 @@ export class Peers {
 
   async #answer(from: NodeId, body: Bytes, id: number, outbox: Outbox): Promise<void> {
     try {
-      if (this.#stopped) throw new AgentError("closed", { message: "The agent is shutting down" });
+      if (this.#stopped) throw shuttingDown();
       outbox.push(encodeFrame(frameType.answer, await this.#events.onRequest(from, body), id), false);
     } catch (error) {
       outbox.push(encodeFrame(frameType.failure, encodeFailure(error), id), false);

@@ -81,7 +81,7 @@ export { goQuote } from "../go/text.ts";
 
 // Errors, bytes and plain data.
 export * from "../types/bytes.ts";
-export { AgentError, type ErrorCode, failedWith, messageOf, unreachable } from "../types/errors.ts";
+export { AgentError, type ErrorCode, failedWith, messageOf, rejected, unreachable } from "../types/errors.ts";
 export type { EpochMillis, LogIndex, Millis, NodeId } from "../types/ids.ts";
 export { isObject, type Json, type JsonObject, type StringMap, withoutEmpty } from "../types/json.ts";
 export { joinKeyPath } from "../types/key-path.ts";

@@ -17,7 +17,7 @@ import type { ByteStream, PeerCertificate, SecureStream, StreamListener, Streams
 import { type Counter, type Logger, type Metrics, noMetrics } from "../ports/telemetry.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
-import { AgentError, messageOf } from "../types/errors.ts";
+import { AgentError, messageOf, rejected } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { FairSemaphore } from "../types/fair-semaphore.ts";
 import { CancelSource } from "../time/cancel-source.ts";
@@ -246,7 +246,7 @@ class Server implements RpcServer {
     }
     const reason = refusals.get(type);
     logger.log(reason === undefined ? "error" : "warn", reason ?? "unrecognized RPC byte", { byte: type, conn: from(stream) });
-    stream.abort(new AgentError("rejected", { message: reason ?? "unrecognized RPC byte" }));
+    stream.abort(rejected(reason ?? "unrecognized RPC byte"));
   }
 
   /** A connection that stayed open after its handler would hold a descriptor outside all limits. */

@@ -2,7 +2,7 @@
  * Counts the steps of some work while it is done, and ends it with an error when its budget is
  * spent. The limits are in work-limits.ts.
  */
-import { AgentError } from "./errors.ts";
+import { AgentError, badRequest, rejected } from "./errors.ts";
 import { eventFilter, longFilter, shortFilter, type StepLimits } from "./work-limits.ts";
 
 export class Budget {
@@ -38,12 +38,11 @@ export function filterBudget(isInTurns: boolean): Budget {
 
 /** Throws `rejected` when it is spent. */
 export function eventBudget(): Budget {
-  return new Budget(eventFilter, () => new AgentError("rejected", { message: "its regular expressions take too long" }));
+  return new Budget(eventFilter, () => rejected("its regular expressions take too long"));
 }
 
 function filterTooCostly(): AgentError {
-  return new AgentError("bad-request", {
-    message:
-      "The filter takes too long to evaluate: use fewer or simpler regular expressions, or ask for fewer rows, for example of one service or node",
-  });
+  return badRequest(
+    "The filter takes too long to evaluate: use fewer or simpler regular expressions, or ask for fewer rows, for example of one service or node",
+  );
 }

@@ -57,6 +57,24 @@ export function failedWith(error: unknown, code: ErrorCode): boolean {
   return error instanceof AgentError && error.code === code;
 }
 
+/** A request was understood and refused. */
+export function rejected(message: string): AgentError {
+  return new AgentError("rejected", { message });
+}
+
+/** A request, or a text in it, cannot be read. */
+export function badRequest(message: string): AgentError {
+  return new AgentError("bad-request", { message });
+}
+
+export function noLeader(): AgentError {
+  return new AgentError("no-leader", { message: "No cluster leader" });
+}
+
+export function shuttingDown(): AgentError {
+  return new AgentError("closed", { message: "The agent is shutting down" });
+}
+
 /** Consul's error when the datacenter, or a server in it, is not known. */
 export function noPathToDatacenter(): AgentError {
   return new AgentError("no-datacenter", { message: "No path to datacenter" });

@@ -4,7 +4,6 @@ import {
   agentTokenAccessor,
   type Catalog,
   newAgentToken,
-  refused,
   topics,
   type Unwatch,
 } from "../../core/agent/extension.ts";
@@ -15,6 +14,7 @@ import {
   type Logger,
   messageOf,
   type Millis,
+  rejected,
   type StoreApi,
   type Timer,
 } from "../../core/plugin/mod.ts";
@@ -84,7 +84,7 @@ export class ServerTokenIssuer {
     const { store } = this.#options;
     const record = newAgentToken(this.#options, this.#self, `Agent token of the server ${this.#self.node}`);
     const result = await store.write({ kind: "aclPut", table: "tokens", index: 0, record });
-    if (result.kind === "rejected") throw refused(result.message);
+    if (result.kind === "rejected") throw rejected(result.message);
     await store.fresh("default");
   }
 }

@@ -4,7 +4,6 @@ import { formatDuration, parseDuration } from "../../core/go/duration.ts";
 import { setOwn } from "../../core/go/text.ts";
 import type { CheckFields, ServiceAddress, ServiceFields, Weights } from "../../core/catalog/model/records.ts";
 import { type JsonObject, type StringMap, withoutEmpty } from "../../core/types/json.ts";
-import { AgentError } from "../../core/types/errors.ts";
 import {
   laterCheck,
   laterNode,
@@ -350,9 +349,4 @@ export function checkFields(given: DecodedFields): CheckFields {
     exposedPort: number(given["ExposedPort"]) || undefined,
     definition: withoutEmpty(definition),
   };
-}
-
-/** The error for a command that the catalog refused, with Consul's text. */
-export function rejected(message: string): AgentError {
-  return new AgentError("rejected", { message });
 }

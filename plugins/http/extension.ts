@@ -42,7 +42,6 @@ export {
   list,
   number,
   readBody,
-  rejected,
   stringMap,
   textOf,
   textsOf,

@@ -5,11 +5,10 @@ import {
   agentTokenAccessor,
   type JoinCodeUse,
   newAgentToken,
-  refused,
   type ServerContext,
   type TokenRecord,
 } from "../../core/agent/extension.ts";
-import type { AgentConfig, Clock, Crypto } from "../../core/plugin/mod.ts";
+import { type AgentConfig, type Clock, type Crypto, rejected } from "../../core/plugin/mod.ts";
 
 interface ClientTokensOptions extends Pick<ServerContext, "catalog" | "store" | "members"> {
   readonly clock: Clock;
@@ -66,7 +65,7 @@ export class ClientTokens {
   async #write(command: AclCommand): Promise<void> {
     const { store } = this.#options;
     const result = await store.write(command);
-    if (result.kind === "rejected") throw refused(result.message);
+    if (result.kind === "rejected") throw rejected(result.message);
     await store.fresh("default");
   }
 }

@@ -9,16 +9,17 @@ import {
 } from "../../core/agent/extension.ts";
 import {
   atoi,
+  type CacheMeta,
   type CheckedInstance,
   type Consistency,
   formatIp,
-  type CacheMeta,
   inTurns,
   parseBool,
   parseSocketIp,
   parseUnmappedIp,
   type ReadMeta,
   type ReadOptions,
+  rejected,
 } from "../../core/plugin/mod.ts";
 import {
   type ApiContext,
@@ -43,7 +44,6 @@ import {
   nodeServiceJson,
   readParameters,
   type ReadParameters,
-  rejected,
   translation,
 } from "../http/extension.ts";
 

@@ -6,7 +6,7 @@ import { type Clock, pause } from "../../ports/clock.ts";
 import { between, type Random } from "../../ports/random.ts";
 import { RateLimit } from "../../time/rate-limit.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError } from "../../types/errors.ts";
+import { noLeader } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 
 export interface CacheWatchOptions {
@@ -72,5 +72,5 @@ export async function watch<Kind extends QueryKind, Rendered extends object>(
 /** A lower index is news after a restore, but a server without a leader is merely behind. */
 function unlessBehind<Rendered extends object>(shared: Shared<Rendered>, seen: LogIndex): Shared<Rendered> {
   if (shared.meta.index >= seen || shared.meta.knownLeader) return shared;
-  throw new AgentError("no-leader", { message: "No cluster leader" });
+  throw noLeader();
 }

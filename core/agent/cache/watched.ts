@@ -11,7 +11,7 @@ import type { QueryKind } from "../../catalog/model/queries.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import { Turns } from "../../time/turns.ts";
 import { type WaitOptions, type Waiter, Waiters } from "../../time/waiters.ts";
-import { AgentError, failedWith } from "../../types/errors.ts";
+import { failedWith, shuttingDown } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import { type Named, LruCache } from "./lru-cache.ts";
 import { watch, type CacheWatchOptions } from "./watch.ts";
@@ -69,7 +69,7 @@ export class WatchedReads {
   }
 
   stop(): void {
-    const closed = new AgentError("closed", { message: "The agent is shutting down" });
+    const closed = shuttingDown();
     for (const entry of this.#entries.entries()) this.#end(entry, closed);
     this.#waiters.stop();
   }

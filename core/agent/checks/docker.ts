@@ -6,7 +6,7 @@
 import type { CheckDefinition } from "../../definitions/definitions.ts";
 import type { HttpClientRequest, HttpClientResponse } from "../../ports/mod.ts";
 import { type Bytes, concat, emptyBytes, text, utf8 } from "../../types/bytes.ts";
-import { AgentError, messageOf } from "../../types/errors.ts";
+import { AgentError, badRequest, messageOf, rejected } from "../../types/errors.ts";
 import type { CheckOutcome } from "./checks.ts";
 import { keepBack, scriptOutput } from "./output.ts";
 import { exitStatus, failed, type RunLimits, type RunPorts, unavailable } from "./runs.ts";
@@ -70,14 +70,14 @@ function askerOf({ clock, httpClient, host }: RunPorts, container: string, { tim
       });
     });
     if (answer?.status === (task === "create" ? 201 : 200)) return answer;
-    throw new AgentError("rejected", { message: refusal(task, container, path, answer) });
+    throw rejected(refusal(task, container, path, answer));
   };
 }
 
 /** "unix:///path", or "tcp://host:port". */
 function daemonAt(dockerHost: string): Pick<HttpClientRequest, "url" | "socketPath"> {
   const [, scheme, place] = /^([^:]*):\/\/(.*)$/.exec(dockerHost) ?? [];
-  if (place === undefined) throw new AgentError("bad-request", { message: `unable to parse docker host \`${dockerHost}\`` });
+  if (place === undefined) throw badRequest(`unable to parse docker host \`${dockerHost}\``);
   return scheme === "unix" ? { url: `http://${encodeURIComponent(place)}`, socketPath: place } : { url: `http://${place}` };
 }
 

@@ -6,7 +6,7 @@ import type { Address } from "../../ports/net.ts";
 import type { Clock, Datagrams, Host, HttpClient, ProcessRunner, Streams, Tls, TlsOptions } from "../../ports/mod.ts";
 import { text, utf8 } from "../../types/bytes.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError, messageOf, unreachable } from "../../types/errors.ts";
+import { AgentError, badRequest, messageOf, unreachable } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { keepBack, scriptOutput, timedOutOutput } from "./output.ts";
 import type { CheckOutcome } from "./checks.ts";
@@ -102,7 +102,7 @@ export async function dialAddress(
   streams: Pick<Streams, "portOf"> | undefined,
 ): Promise<Address> {
   const split = splitHostPort(target);
-  if ("error" in split) throw new AgentError("bad-request", { message: `dial ${network}: ${split.error}` });
+  if ("error" in split) throw badRequest(`dial ${network}: ${split.error}`);
   const given = split.port;
   const isNumber = /^\+?\d+$/.test(given);
   const port = isNumber ? Number(given) : await streams?.portOf?.(given, network);
@@ -110,7 +110,7 @@ export async function dialAddress(
     const problem = isNumber
       ? `address ${given}: invalid port`
       : `lookup ${network}/${given}: Servname not supported for ai_socktype`;
-    throw new AgentError("bad-request", { message: `dial ${network}: ${problem}` });
+    throw badRequest(`dial ${network}: ${problem}`);
   }
   // An empty host means this machine, as in Go.
   return { host: split.host || "127.0.0.1", port };

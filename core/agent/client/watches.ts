@@ -21,7 +21,7 @@ import type { Blocking, Shared, SharedRead } from "../../api/store.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError } from "../../types/errors.ts";
+import { AgentError, shuttingDown } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import { type Waiter, Waiters } from "../../time/waiters.ts";
 
@@ -103,7 +103,7 @@ export class RemoteWatches {
   }
 
   /** Rejects all waiters. */
-  stop(closed: AgentError = new AgentError("closed", { message: "The agent is shutting down" })): void {
+  stop(closed: AgentError = shuttingDown()): void {
     for (const entry of [...this.#entries.values()]) this.#rejectAll(entry, closed);
     this.#waiters.stop();
   }

@@ -19,7 +19,7 @@ import type { LocalApi } from "../../api/local.ts";
 import { type Clock, type Crypto, type Logger, uuid } from "../../ports/mod.ts";
 import { compileRegex, type LinearRegex } from "../../go/regexp.ts";
 import type { Bytes } from "../../types/bytes.ts";
-import { AgentError, messageOf } from "../../types/errors.ts";
+import { messageOf, rejected } from "../../types/errors.ts";
 import type { Steps } from "../../types/steps.ts";
 import { eventBudget } from "../../types/budget.ts";
 import { Lane } from "../../time/turns.ts";
@@ -154,8 +154,4 @@ function validate({ name, nodeFilter, serviceFilter, tagFilter }: EventToFire): 
     const compiled = compileRegex(source);
     if ("fault" in compiled) throw rejected(`Invalid ${kind} filter: ${compiled.fault}`);
   }
-}
-
-function rejected(message: string): AgentError {
-  return new AgentError("rejected", { message });
 }

@@ -24,7 +24,7 @@ import { formatAddress } from "../../ports/net.ts";
 import { type MembershipChange, type RaftServer, raftTiming } from "../../raft/messages.ts";
 import { majority } from "../../raft/quorum.ts";
 import { configurationFault } from "../../raft/recovery.ts";
-import { AgentError, messageOf } from "../../types/errors.ts";
+import { AgentError, messageOf, rejected } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import type { Members } from "../members/members.ts";
 import { serversAmong } from "../members/servers.ts";
@@ -243,9 +243,9 @@ export class Autopilot {
     const { raft, logger, clock } = this.#options;
     const servers = raft.servers();
     if (!servers.some((server) => server.id === id))
-      throw new AgentError("rejected", { message: `id ${JSON.stringify(id)} was not found in the Raft configuration` });
+      throw rejected(`id ${JSON.stringify(id)} was not found in the Raft configuration`);
     const fault = configurationFault({ servers: servers.filter((server) => server.id !== id) });
-    if (fault !== undefined) throw new AgentError("rejected", { message: fault });
+    if (fault !== undefined) throw rejected(fault);
     this.#checkQuorumWithout(id);
     this.#removed.set(id, clock.monotonic() + removedFor);
     await this.#changeInTurn({ kind: "remove", id });
@@ -260,9 +260,9 @@ export class Autopilot {
   #checkQuorumWithout(id: NodeId): void {
     const { others, reached, isQuorum } = this.#votersWithout(id);
     if (isQuorum) return;
-    throw new AgentError("rejected", {
-      message: `Not removing the server: of the ${others} others with a vote ${reached} ${reached === 1 ? "is" : "are"} in reach, which is no quorum. Start the others first, or remove those that are lost for good`,
-    });
+    throw rejected(
+      `Not removing the server: of the ${others} others with a vote ${reached} ${reached === 1 ? "is" : "are"} in reach, which is no quorum. Start the others first, or remove those that are lost for good`,
+    );
   }
 
   #votersWithout(id: NodeId): { readonly others: number; readonly reached: number; readonly isQuorum: boolean } {

@@ -28,7 +28,7 @@ import { type LocalCheck, type LocalService, tokenOf } from "../../api/local.ts"
 import { runNext } from "../../ports/clock.ts";
 import type { Clock, Logger, Random, Timer } from "../../ports/mod.ts";
 import { between } from "../../ports/random.ts";
-import { AgentError, messageOf } from "../../types/errors.ts";
+import { AgentError, messageOf, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { sameData } from "../../types/same.ts";
 import type { LocalState } from "./local.ts";
@@ -412,7 +412,7 @@ export class AntiEntropy {
     if (this.#pauses > 0 || this.#stopped) throw interrupted;
     try {
       const result = await this.#options.store.write(command, { token });
-      if (result.kind === "rejected") throw new AgentError("rejected", { message: result.message });
+      if (result.kind === "rejected") throw rejected(result.message);
       return undefined;
     } catch (error) {
       if (error instanceof AgentError && error.code === "permission-denied") return error.message;

@@ -8,7 +8,7 @@ import type { CheckFields, ServiceAddress, ServiceFields } from "../../catalog/m
 import type { AgentConfig } from "../../config/config.ts";
 import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../../definitions/definitions.ts";
 import { formatDuration } from "../../go/duration.ts";
-import { AgentError } from "../../types/errors.ts";
+import { AgentError, rejected } from "../../types/errors.ts";
 import type { JsonObject } from "../../types/json.ts";
 import type { LocalService } from "../../api/local.ts";
 
@@ -63,15 +63,12 @@ export function requireAllowed(check: CheckDefinition, from: "remote" | "file" |
   if (check.args.length === 0) return;
   const { enableScriptChecks, enableLocalScriptChecks } = config;
   if (from === "file" && !enableLocalScriptChecks && !enableScriptChecks) {
-    throw new AgentError("rejected", {
-      message:
-        "Scripts are disabled on this agent; to enable, configure 'enable_script_checks' or 'enable_local_script_checks' to true",
-    });
+    throw rejected(
+      "Scripts are disabled on this agent; to enable, configure 'enable_script_checks' or 'enable_local_script_checks' to true",
+    );
   }
   if (from !== "file" && !enableScriptChecks) {
-    throw new AgentError("rejected", {
-      message: "Scripts are disabled on this agent from remote calls; to enable, configure 'enable_script_checks' to true",
-    });
+    throw rejected("Scripts are disabled on this agent from remote calls; to enable, configure 'enable_script_checks' to true");
   }
 }
 
@@ -128,5 +125,5 @@ export function sidecarPort(id: string, holders: PortHolders, { sidecarMin, side
 
 function noPort(reason: string): AgentError {
   const message = `Bad request: Invalid SidecarService: no port provided for sidecar_service and ${reason}`;
-  return new AgentError("rejected", { message });
+  return rejected(message);
 }

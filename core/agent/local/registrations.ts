@@ -21,7 +21,7 @@ import type { Hooks } from "../../plugin/hooks.ts";
 import type { Clock, Random, Timer } from "../../ports/mod.ts";
 import { between } from "../../ports/random.ts";
 import type { Logger } from "../../ports/telemetry.ts";
-import { AgentError, messageOf } from "../../types/errors.ts";
+import { AgentError, badRequest, messageOf, rejected } from "../../types/errors.ts";
 import { sizeOf } from "../../catalog/model/size.ts";
 import type { ChecksDriver } from "../checks/driver.ts";
 import type { CentralConfig } from "./central-config.ts";
@@ -219,7 +219,7 @@ export class Registrations implements LocalApi {
     const definition = { ...given, id: idOf(given) };
     requireAllowed(definition, from, this.#options.config());
     if (definition.serviceId !== "" && !services.has(definition.serviceId)) {
-      throw new AgentError("rejected", { message: `ServiceID "${definition.serviceId}" does not exist` });
+      throw rejected(`ServiceID "${definition.serviceId}" does not exist`);
     }
     return definition;
   }
@@ -240,7 +240,7 @@ export class Registrations implements LocalApi {
     if (!["passing", "warning", "critical"].includes(status))
       refuseIf(`Invalid check status: '${status}'. Give passing, warning or critical`);
     if (this.#runner?.updateTtl(checkId, status, output) === true) return;
-    throw new AgentError("rejected", { message: `CheckID ${JSON.stringify(checkId)} does not have associated TTL` });
+    throw rejected(`CheckID ${JSON.stringify(checkId)} does not have associated TTL`);
   }
 
   checkRuns(checkId: string): CheckRuns {
@@ -258,7 +258,7 @@ export class Registrations implements LocalApi {
     const output = await this.#runner?.demand(checkId);
     if (output === undefined) {
       const message = `The check ${JSON.stringify(checkId)} has nothing to run: its status is set from outside.`;
-      throw new AgentError("bad-request", { message });
+      throw badRequest(message);
     }
     return { ...this.checkRuns(checkId), output: this.#options.config().discardCheckOutput ? "" : withBareUrls(output) };
   }
@@ -393,7 +393,7 @@ export class Registrations implements LocalApi {
       const sidecar = definition.sidecar && this.#state.services.get(sidecarName(id))?.service;
       if (sidecar !== undefined) earlier.set(sidecar.id, sidecar.port);
       return prefixed(`Failed to register service ${JSON.stringify(id)}: `, () => {
-        if (definition.name === "") throw new AgentError("rejected", { message: "Service name missing" });
+        if (definition.name === "") throw rejected("Service name missing");
         return this.#accept(definition, "file");
       });
     });
@@ -413,9 +413,9 @@ export class Registrations implements LocalApi {
   #acceptFileChecks(services: PortHolders["services"]): readonly CheckDefinition[] {
     return this.#options.config().checks.map((definition) =>
       prefixed(`Failed to register check '${idOf(definition)}': `, () => {
-        if (idOf(definition) === "") throw new AgentError("rejected", { message: "CheckID missing" });
+        if (idOf(definition) === "") throw rejected("CheckID missing");
         const problem = checkTypeProblem(definition);
-        if (problem !== undefined) throw new AgentError("rejected", { message: `Check is not valid: ${problem}` });
+        if (problem !== undefined) throw rejected(`Check is not valid: ${problem}`);
         return this.#acceptCheck(definition, "file", services);
       }),
     );
@@ -534,7 +534,7 @@ interface Obsolete {
 
 /** The HTTP API has validated its input already, but plugins and embedding programs have not. */
 function refuseIf(problem: string | undefined): void {
-  if (problem !== undefined) throw new AgentError("bad-request", { message: problem });
+  if (problem !== undefined) throw badRequest(problem);
 }
 
 function idOf(definition: { readonly id: string; readonly name: string }): string {

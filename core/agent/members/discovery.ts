@@ -13,7 +13,7 @@ import { isDiscovery, parseDiscovery } from "../../config/discovery-text.ts";
 import { pause } from "../../ports/clock.ts";
 import { type Clock, formatAddress, type Logger, type Random, shuffle } from "../../ports/mod.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
-import { AgentError, messageOf } from "../../types/errors.ts";
+import { messageOf, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { sameData } from "../../types/same.ts";
 
@@ -69,7 +69,7 @@ export class Discoveries {
     const ways = entries.filter(isDiscovery).map((entry) => this.#joinFound(this.#follow(entry, pool), how));
     if (plain.length > 0) ways.push(cluster[how](plain, pool));
     return Promise.any(ways).catch(({ errors }: AggregateError) => {
-      throw new AgentError("rejected", { message: errors.map(messageOf).join("; ") });
+      throw rejected(errors.map(messageOf).join("; "));
     });
   }
 
@@ -80,7 +80,7 @@ export class Discoveries {
   async #joinFound(followed: Followed, how: "join" | "joinQuietly"): Promise<number> {
     const { cluster } = this.#options;
     const { addresses, error } = await (how === "join" ? this.#ask(followed) : this.#recentAnswer(followed));
-    if (error !== "") throw new AgentError("rejected", { message: error });
+    if (error !== "") throw rejected(error);
     return cluster[how](this.#someOf(addresses), followed.pool);
   }
 

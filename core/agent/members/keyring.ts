@@ -17,7 +17,7 @@ import type { AgentConfig } from "../../config/config.ts";
 import type { KeySummary } from "../../serf/keys.ts";
 import type { Pool } from "../../serf/pool.ts";
 import { fromBase64 } from "../../types/bytes.ts";
-import { AgentError, messageOf } from "../../types/errors.ts";
+import { AgentError, messageOf, rejected } from "../../types/errors.ts";
 import type { Members } from "./members.ts";
 
 export interface KeyringOptions {
@@ -47,9 +47,8 @@ export class KeyringOperations implements KeyringApi {
     const { datacenter } = this.#options.config;
     const { lan, wan } = members;
     if (request.localOnly && request.operation !== "list")
-      throw new AgentError("rejected", { message: "argument error: LocalOnly can only be used for List operations" });
-    if (lan === undefined)
-      throw new AgentError("rejected", { message: "keyring operations need gossip, and this agent runs without sockets" });
+      throw rejected("argument error: LocalOnly can only be used for List operations");
+    if (lan === undefined) throw rejected("keyring operations need gossip, and this agent runs without sockets");
     if (request.localOnly || request.forwarded === true || wan === undefined)
       return [await inPool(lan, false, datacenter, request)];
     const token = await tokenForRemote(this.#options.acl, request.token);

@@ -23,7 +23,7 @@ import type { MemberEventKind } from "../../serf/members.ts";
 import type { CallOutcome } from "../../serf/calls.ts";
 import type { Pool, PoolEvent, PoolOptions } from "../../serf/pool.ts";
 import { type Bytes, text, utf8 } from "../../types/bytes.ts";
-import { AgentError, messageOf } from "../../types/errors.ts";
+import { AgentError, messageOf, rejected } from "../../types/errors.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import { FloodJoin } from "./flood-join.ts";
@@ -183,11 +183,11 @@ export class Members {
 
   async #join(addresses: readonly string[], pool: PoolKind, quiet: boolean): Promise<number> {
     const { config } = this.#options;
-    if (!config.server && pool === "wan") throw new AgentError("rejected", { message: "Must be a server to join WAN cluster" });
+    if (!config.server && pool === "wan") throw rejected("Must be a server to join WAN cluster");
     if (this.#lan === undefined)
       throw new AgentError("not-supported", { message: "Cannot join: this agent runs without sockets" });
     if (pool === "lan") return this.#lan.join(addresses, { quiet });
-    if (this.#wan === undefined) throw new AgentError("rejected", { message: "WAN Federation is disabled" });
+    if (this.#wan === undefined) throw rejected("WAN Federation is disabled");
     return this.#wan.join(addresses, { quiet });
   }
 
@@ -197,7 +197,7 @@ export class Members {
     const wanName = has("wan", node) ? node : `${node}.${this.#options.config.datacenter}`;
     const inLan = has("lan", node);
     const inWan = has("wan", wanName);
-    if (!inLan && !inWan) throw new AgentError("rejected", { message: `agent: No node found with name '${node}'` });
+    if (!inLan && !inWan) throw rejected(`agent: No node found with name '${node}'`);
     if (inLan) await this.#lan?.forceLeave(node, prune);
     if (inWan) await this.#wan?.forceLeave(wanName, prune);
   }

@@ -14,7 +14,7 @@ import type { Catalog } from "../../catalog/catalog.ts";
 import type { AutopilotRecord, AutopilotSettings } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { autopilotCall, clusterHealthCall, configureAutopilotCall } from "../../endpoints/autopilot.ts";
-import { AgentError } from "../../types/errors.ts";
+import { rejected } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { ClientStore } from "../client/store.ts";
 import type { HealthWatch } from "../leader/health.ts";
@@ -46,7 +46,7 @@ export class AutopilotOperations implements AutopilotApi {
     if (remote !== undefined) return remote.call(autopilotCall, options);
     await store.fresh(options.consistency);
     const record = catalog.autopilot;
-    if (record === undefined) throw new AgentError("rejected", { message: "autopilot config not initialized yet" });
+    if (record === undefined) throw rejected("autopilot config not initialized yet");
     return record;
   }
 
@@ -54,7 +54,7 @@ export class AutopilotOperations implements AutopilotApi {
     const remote = this.#remote(options.datacenter);
     if (remote !== undefined) return remote.call(configureAutopilotCall(settings, options.index), options);
     const result = await this.#options.store.write({ kind: "autopilot", settings, index: options.index });
-    if (result.kind === "rejected") throw new AgentError("rejected", { message: result.message });
+    if (result.kind === "rejected") throw rejected(result.message);
     return result.kind === "took" && result.effect;
   }
 

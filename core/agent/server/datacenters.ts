@@ -27,7 +27,7 @@ import { distance } from "../../serf/coordinates.ts";
 import type { MemberEventKind } from "../../serf/members.ts";
 import type { Pool } from "../../serf/pool.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError, noPathToDatacenter } from "../../types/errors.ts";
+import { AgentError, noPathToDatacenter, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { ClientServers } from "../client/servers.ts";
 import type { ClientStore } from "../client/store.ts";
@@ -270,5 +270,5 @@ function secondsBetween(from: Coordinate | undefined, to: Coordinate | undefined
 }
 
 function unreachable(): AgentError {
-  return new AgentError("rejected", { message: "Remote DC has no server currently reachable" });
+  return rejected("Remote DC has no server currently reachable");
 }

@@ -19,7 +19,7 @@ import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Timer } from "../../ports/mod.ts";
 import { late } from "../../time/late-cancel.ts";
 import { type Cancel, clientGone } from "../../types/cancel.ts";
-import { AgentError, leadershipLost } from "../../types/errors.ts";
+import { AgentError, leadershipLost, noLeader, shuttingDown } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 
@@ -201,12 +201,4 @@ function forwarded(error: unknown): unknown {
   return error instanceof AgentError
     ? new AgentError(error.code, { message: forwardedPrefix + error.message, cause: error })
     : error;
-}
-
-export function noLeader(): AgentError {
-  return new AgentError("no-leader", { message: "No cluster leader" });
-}
-
-function shuttingDown(): AgentError {
-  return new AgentError("closed", { message: "The agent is shutting down" });
 }

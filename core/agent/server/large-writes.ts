@@ -12,7 +12,7 @@ import type { Clock, Timer } from "../../ports/mod.ts";
 import { entryPiece } from "../../raft/messages.ts";
 import { Assembler, commandBytesMax, cut, wholeBytesMax } from "../../raft/pieces.ts";
 import type { Bytes } from "../../types/bytes.ts";
-import { AgentError } from "../../types/errors.ts";
+import { AgentError, badRequest, noLeader } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import { isCommand, type PeerRequests, type ServerRequest } from "./peer-requests.ts";
 
@@ -83,7 +83,7 @@ export class WriteReceiver {
     const open = this.#open.get(key);
     if (open === undefined || open.next !== number) {
       this.#forget(key);
-      throw new AgentError("no-leader", { message: "No cluster leader" });
+      throw noLeader();
     }
     if (this.#bytes + piece.length > openBytesMax) {
       this.#forget(key);
@@ -99,8 +99,7 @@ export class WriteReceiver {
       return more;
     }
     this.#forget(key);
-    if (entry === undefined || entry.type === entryPiece || !isCommand(entry.data))
-      throw new AgentError("bad-request", { message: "the pieces are no command" });
+    if (entry === undefined || entry.type === entryPiece || !isCommand(entry.data)) throw badRequest("the pieces are no command");
     return write(entry.data);
   }
 

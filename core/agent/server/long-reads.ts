@@ -18,7 +18,7 @@ import type { Subscription } from "../../catalog/tables/watch.ts";
 import { filteredIf, type ReadMeta, type SharedRead } from "../../api/store.ts";
 import { type Clock, runSoon, type Timer } from "../../ports/clock.ts";
 import { type Cancel, clientGone } from "../../types/cancel.ts";
-import { AgentError } from "../../types/errors.ts";
+import { AgentError, shuttingDown } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import { late } from "../../time/late-cancel.ts";
 import { inTurns, Turns } from "../../time/turns.ts";
@@ -227,8 +227,4 @@ function* rendering(request: Job["request"], items: Generator<unknown, void>, me
     yield* items;
   })();
   return yield* (request.renderLong as NonNullable<typeof request.renderLong>)(all as never, meta);
-}
-
-function shuttingDown(): AgentError {
-  return new AgentError("closed", { message: "The agent is shutting down" });
 }

@@ -11,10 +11,9 @@ import { type RaftStats, raftStatsCall } from "../../endpoints/status.ts";
 import type { Peers } from "../../peers/peers.ts";
 import type { Clock, Streams } from "../../ports/mod.ts";
 import { RpcClient } from "../../rpc/client.ts";
-import { AgentError } from "../../types/errors.ts";
+import { AgentError, noLeader } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
-import { noLeader } from "./forward.ts";
 
 const leaderTimeout: Millis = 5000;
 

@@ -18,7 +18,7 @@ import { serversMax } from "../../raft/membership.ts";
 import { pieceBytesMax } from "../../raft/pieces.ts";
 import type { Peers } from "../../peers/peers.ts";
 import type { Bytes } from "../../types/bytes.ts";
-import { AgentError } from "../../types/errors.ts";
+import { rejected } from "../../types/errors.ts";
 import { checkedIds, checkedInteger, type Millis, type NodeId } from "../../types/ids.ts";
 
 export type ServerRequest =
@@ -104,7 +104,7 @@ export class PeerRequests {
   /** Rejects as `Peers.request` does, and with `rejected` for an answer that cannot be read. */
   async ask(to: NodeId, request: ServerRequest, timeout: Millis): Promise<unknown> {
     const answer = tryDecode(await this.#peers.request(to, encodeRequest(request), timeout));
-    if (answer === undefined) throw new AgentError("rejected", { message: "the answer cannot be read" });
+    if (answer === undefined) throw rejected("the answer cannot be read");
     return answer.value;
   }
 }

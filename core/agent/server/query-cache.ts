@@ -23,7 +23,7 @@ import { filteredIf, type Blocking, type ReadMeta, type Shared, type SharedRead 
 import { type Clock, runSoon } from "../../ports/clock.ts";
 import { between, type Random } from "../../ports/random.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError } from "../../types/errors.ts";
+import { shuttingDown } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import { Turns } from "../../time/turns.ts";
 import { type Waiter, Waiters } from "../../time/waiters.ts";
@@ -169,7 +169,7 @@ export class QueryCache {
   /** Rejects all waiters with `closed`, and forgets everything. */
   stop(): void {
     for (const entry of [...this.#entries.values()]) {
-      this.#waiters.rejectAll(entry, new AgentError("closed", { message: "The agent is shutting down" }));
+      this.#waiters.rejectAll(entry, shuttingDown());
       this.#drop(entry);
     }
     this.#waiters.stop();

@@ -17,7 +17,7 @@ import type { ServerStatus } from "../../peers/handshake.ts";
 import type { Location } from "../../peers/locator.ts";
 import { type Address, formatAddress, type Logger, parseAddress } from "../../ports/mod.ts";
 import { type Bytes, emptyBytes } from "../../types/bytes.ts";
-import { AgentError, messageOf, unreachable } from "../../types/errors.ts";
+import { badRequest, messageOf, noLeader, unreachable } from "../../types/errors.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import type { KeyringOperations } from "../members/keyring.ts";
@@ -33,7 +33,6 @@ import type { RpcServer } from "../../rpc/server.ts";
 import { ServerRpc } from "./rpc.ts";
 import { assembleServer, type ServerComponents } from "./assemble.ts";
 import { encode } from "../../codec/cbor.ts";
-import { noLeader } from "./forward.ts";
 import { decodeRequest } from "./peer-requests.ts";
 
 type CreateListener = (options: ListenerOptions) => RpcServer;
@@ -247,7 +246,7 @@ export class Server implements Role {
   async #answerPeer(from: NodeId, body: Bytes): Promise<Bytes> {
     const { raft, store, bootstrap } = this.#components;
     const request = decodeRequest(body);
-    if (request === undefined) throw new AgentError("bad-request", { message: "no request that this server knows" });
+    if (request === undefined) throw badRequest("no request that this server knows");
     // The listener starts before the stores are read. Until then, this server does not know what
     // it has.
     if (!raft.started) throw noLeader();

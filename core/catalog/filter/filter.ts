@@ -11,7 +11,7 @@
 import { goQuote } from "../../go/text.ts";
 import { compileRegex } from "../../go/regexp.ts";
 import type { Budget } from "../../types/budget.ts";
-import { AgentError, unreachable } from "../../types/errors.ts";
+import { AgentError, rejected, unreachable } from "../../types/errors.ts";
 import type { Field, FieldTable } from "./filter-fields.ts";
 import { type Expression, type Operator, parseFilter } from "./filter-parser.ts";
 import { parseBool, parseInt64 } from "../../go/numbers.ts";
@@ -48,7 +48,7 @@ const searchedPerStep = 8;
 export function compileFilter<Row>(expression: string, fields: FieldTable<Row>, budget: Budget): Predicate<Row> | undefined {
   if (expression === "") return undefined;
   const parsed = parseFilter(expression);
-  if ("fault" in parsed) throw broken(serverPrefix + parsed.fault);
+  if ("fault" in parsed) throw rejected(serverPrefix + parsed.fault);
   const matches = compile(parsed.expression, fields, budget);
   return (row) => {
     budget.begin();
@@ -82,12 +82,12 @@ function compileMatch(match: Match, fields: FieldTable<never>, budget: Budget): 
   const target = path[path.length - 1] as Field<never>;
   const selector = goQuote(match.selector.join("."));
   if (!operatorsOf(target).includes(match.operator)) {
-    throw broken(`${serverPrefix}Invalid match operator ${goQuote(match.operator)} for selector ${selector}`);
+    throw rejected(`${serverPrefix}Invalid match operator ${goQuote(match.operator)} for selector ${selector}`);
   }
   const test = compileTest(match, target, {
     budget,
-    coerce: (value, why) => broken(`${serverPrefix}Failed to coerce value ${goQuote(value)} for selector ${selector}: ${why}`),
-    pattern: (value, why) => broken(`${serverPrefix}Failed to compile regular expression ${goQuote(value)}: ${why}`),
+    coerce: (value, why) => rejected(`${serverPrefix}Failed to coerce value ${goQuote(value)} for selector ${selector}: ${why}`),
+    pattern: (value, why) => rejected(`${serverPrefix}Failed to compile regular expression ${goQuote(value)}: ${why}`),
   });
   return follow(path, match, test);
 }
@@ -100,7 +100,7 @@ function resolve(match: Match, fields: FieldTable<never>): readonly Field<never>
   match.selector.forEach((name, at) => {
     const field: Field<never> | undefined = known !== undefined && Object.hasOwn(known, name) ? known[name] : element;
     if (field === undefined)
-      throw broken(`${serverPrefix}Selector ${goQuote(match.selector.slice(0, at + 1).join("."))} is not valid`);
+      throw rejected(`${serverPrefix}Selector ${goQuote(match.selector.slice(0, at + 1).join("."))} is not valid`);
     path.push(field);
     known = field.kind === "record" || field.kind === "records" ? field.fields : undefined;
     element = field.kind === "map" ? field.element : undefined;
@@ -213,8 +213,4 @@ function toInteger(value: string, options: TestOptions): number {
   const parsed = parseInt64(value, 0);
   if ("error" in parsed) throw options.coerce(value, parsed.error);
   return Number(parsed.value);
-}
-
-function broken(message: string): AgentError {
-  return new AgentError("rejected", { message });
 }

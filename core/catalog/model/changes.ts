@@ -13,7 +13,7 @@
  * - A replaced or deleted value of a key is kept only while the history is on for that key.
  */
 import { goQuote } from "../../go/text.ts";
-import { AgentError } from "../../types/errors.ts";
+import { badRequest } from "../../types/errors.ts";
 import type { LogIndex, Term } from "../../types/ids.ts";
 import type { CheckRecord, KvRecord, LeaderTime, NodeRecord, ServiceRecord, SessionRecord } from "./records.ts";
 
@@ -129,7 +129,7 @@ export function parseStart(text: string): Start {
   const [, index, position] = /^([1-9]\d{0,14})(?:-(\d{1,9}))?$/.exec(text) ?? [];
   if (index !== undefined) return { index: Number(index), position: position === undefined ? undefined : Number(position) };
   const message = `Cannot read changes after ${goQuote(text)}: expected the ID of a change such as "418-0", an index, "now" or "state"`;
-  throw new AgentError("bad-request", { message });
+  throw badRequest(message);
 }
 
 /** Returns each kind once. Throws `bad-request` for an unknown one. */
@@ -137,7 +137,7 @@ export function requireKinds(names: readonly string[]): readonly SelectableKind[
   const unknown = names.find((name) => !selectableKinds.includes(name as SelectableKind));
   if (unknown === undefined) return selectableKinds.filter((kind) => names.includes(kind));
   const message = `Unknown kind of change ${goQuote(unknown)}: the kinds are ${selectableKinds.join(", ")}`;
-  throw new AgentError("bad-request", { message });
+  throw badRequest(message);
 }
 
 /** How much history is kept. Each new leader writes that of its configuration into the log. */

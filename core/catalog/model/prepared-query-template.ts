@@ -5,7 +5,7 @@
 import { parseInt64 } from "../../go/numbers.ts";
 import { compileGroups, type GroupFinder } from "../../go/regexp.ts";
 import { Budget } from "../../types/budget.ts";
-import { AgentError } from "../../types/errors.ts";
+import { rejected } from "../../types/errors.ts";
 import { isObject, type Json } from "../../types/json.ts";
 import { queryTemplate } from "../../types/work-limits.ts";
 import type { PreparedQuery, ServiceQuery } from "./connect-records.ts";
@@ -29,8 +29,8 @@ interface Scope {
 export function filledIn<Query extends PreparedQuery>(query: Query, name: string): Query {
   const { type, removesEmptyTags } = query.template;
   if (type === "") return query;
-  if (type !== "name_prefix_match") throw fault(`Bad Template.Type '${type}'`);
-  const budget = new Budget(queryTemplate, () => fault("The template takes too long: use a simpler Regexp or a shorter name"));
+  if (type !== "name_prefix_match") throw rejected(`Bad Template.Type '${type}'`);
+  const budget = new Budget(queryTemplate, () => rejected("The template takes too long: use a simpler Regexp or a shorter name"));
   const variables = new Map([
     ["name.full", name],
     ["name.prefix", query.name],
@@ -44,7 +44,7 @@ export function filledIn<Query extends PreparedQuery>(query: Query, name: string
 
 function finderOf({ template }: PreparedQuery): GroupFinder {
   const finder = finders.get(template) ?? compileGroups(template.regexp);
-  if ("fault" in finder) throw fault(`Bad Regexp: ${finder.fault}`);
+  if ("fault" in finder) throw rejected(`Bad Regexp: ${finder.fault}`);
   finders.set(template, finder);
   return finder;
 }
@@ -62,8 +62,8 @@ function fillText(text: string, path: string, scope: Scope): string {
     if (inner === undefined) return whole.slice(1);
     const column = at + 3 + inner.length - inner.trimStart().length;
     const value = brace === "" ? undefined : evaluate(inner.trim(), column, scope);
-    if (value === undefined) throw fault(`Bad format '${text}' in ${path}: parse error: syntax error`);
-    if (typeof value !== "string") throw fault(`Bad evaluation for '${text}' in ${path}: ${value.error}`);
+    if (value === undefined) throw rejected(`Bad format '${text}' in ${path}: parse error: syntax error`);
+    if (typeof value !== "string") throw rejected(`Bad evaluation for '${text}' in ${path}: ${value.error}`);
     scope.budget.spend(stepsPerCharacter * value.length);
     return value;
   });
@@ -78,8 +78,4 @@ function evaluate(expression: string, column: number, scope: Scope): string | { 
   if (name !== "match") return { error: `1:${column}: unknown function called: ${name}` };
   const group = parseInt64(digits ?? quoted ?? "", 0);
   return "error" in group ? { error: `__builtin_StringToInt: ${group.error}` } : (scope.groups.get(Number(group.value)) ?? "");
-}
-
-function fault(message: string): AgentError {
-  return new AgentError("rejected", { message });
 }

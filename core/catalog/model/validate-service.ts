@@ -8,7 +8,7 @@ import { portsFault } from "./ports.ts";
 import type { ServiceFields } from "./records.ts";
 import type { StringMap } from "../../types/json.ts";
 
-/** Consul's limits on a service's metadata. */
+/** Consul's limits on metadata. */
 const metaPairsMax = 64;
 const metaKeyBytesMax = 128;
 const metaValueBytesMax = 512;
@@ -34,22 +34,26 @@ function connectProxyFaults(service: ServiceFields): string[] {
   return faults;
 }
 
-/** Why a service's metadata is refused; undefined when it is valid. */
-export function metaFault(meta: StringMap | undefined): string | undefined {
+/**
+ * Why the metadata of a node or a service is refused; undefined when it is valid. Keys that begin
+ * with "consul-" are reserved for Consul, and allowed only with `reservedAllowed`.
+ */
+export function metaFault(meta: StringMap | undefined, reservedAllowed = false): string | undefined {
   const pairs = Object.entries(meta ?? {});
   if (pairs.length > metaPairsMax) return `Node metadata cannot contain more than ${metaPairsMax} key/value pairs`;
   for (const [key, value] of pairs) {
-    const fault = pairFault(key, value);
+    const fault = pairFault(key, value, reservedAllowed);
     if (fault !== undefined) return `Couldn't load metadata pair ('${key}', '${value}'): ${fault}`;
   }
   return undefined;
 }
 
-function pairFault(key: string, value: string): string | undefined {
+function pairFault(key: string, value: string, reservedAllowed: boolean): string | undefined {
   if (key === "") return "Key cannot be blank";
   if (!/^[a-zA-Z0-9_-]+$/.test(key)) return "Key contains invalid characters";
   if (utf8(key).length > metaKeyBytesMax) return `Key is too long (limit: ${metaKeyBytesMax} characters)`;
-  if (key.startsWith(metaReservedPrefix)) return `Key prefix '${metaReservedPrefix}' is reserved for internal use`;
+  if (key.startsWith(metaReservedPrefix) && !reservedAllowed)
+    return `Key prefix '${metaReservedPrefix}' is reserved for internal use`;
   if (utf8(value).length > metaValueBytesMax) return `Value is too long (limit: ${metaValueBytesMax} characters)`;
   return undefined;
 }

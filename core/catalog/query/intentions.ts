@@ -1,7 +1,7 @@
 /** The queries about intentions. */
 import { byPrecedence, endsCovering } from "../../connect/intentions.ts";
 import { filterBudget } from "../../types/budget.ts";
-import { AgentError } from "../../types/errors.ts";
+import { rejected } from "../../types/errors.ts";
 import { filtered, type Steps, sorted } from "../../types/steps.ts";
 import { matchedNamesMax, shortRowsMax } from "../../types/work-limits.ts";
 import { compileFilter } from "../filter/filter.ts";
@@ -58,10 +58,7 @@ export function intentionMatch(tables: Tables, { side, ends }: QueryOf<"intentio
 
 /** Throws `rejected` if a match has too many names. */
 export function checkMatchedNames(count: number): void {
-  if (count > matchedNamesMax)
-    throw new AgentError("rejected", {
-      message: `Cannot match more than ${matchedNamesMax} names at once. Send several requests`,
-    });
+  if (count > matchedNamesMax) throw rejected(`Cannot match more than ${matchedNamesMax} names at once. Send several requests`);
 }
 
 export function intentionCheck(tables: Tables, query: QueryOf<"intentionCheck">): Evaluation<boolean> {

@@ -1,5 +1,5 @@
 /** Reads of prepared queries, and of the instances that one of them selects in this datacenter. */
-import { AgentError } from "../../types/errors.ts";
+import { rejected } from "../../types/errors.ts";
 import { filtered, type Steps, visitAll } from "../../types/steps.ts";
 import { queryNameLengthMax } from "../../types/work-limits.ts";
 import { checkedInstances } from "./instances.ts";
@@ -52,12 +52,11 @@ export function preparedLookup(
 
 /** Tries the ID, the name, and then the templates from the longest prefix to the empty one. */
 function lookUp(tables: Tables, idOrName: string): PreparedQueryRecord | undefined {
-  if (idOrName === "") throw new AgentError("rejected", { message: "Missing Query ID" });
+  if (idOrName === "") throw rejected("Missing Query ID");
   if (idOrName.length > queryNameLengthMax) return undefined;
   const byId = idFault(idOrName) === undefined ? tables.preparedQueries.get(idKey(idOrName)) : undefined;
   if (byId?.template.type === "") return byId;
-  if (byId !== undefined)
-    throw new AgentError("rejected", { message: "prepared query templates can only be resolved up by name, not by ID" });
+  if (byId !== undefined) throw rejected("prepared query templates can only be resolved up by name, not by ID");
   for (let { length } = idOrName; length >= 0; length--) {
     const found = queryNamed(tables, idOrName.slice(0, length));
     if (found !== undefined && (length === idOrName.length || found.template.type !== "")) return found;

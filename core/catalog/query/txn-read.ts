@@ -2,7 +2,7 @@
  * Transactions that only read. They need no log entry, so they may read large trees: item by item,
  * while commands are applied.
  */
-import { AgentError } from "../../types/errors.ts";
+import { AgentError, rejected } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { TxnOp, TxnResult } from "../model/commands.ts";
 import type { FrozenKv } from "../tables/kv-table.ts";
@@ -69,7 +69,7 @@ function indexOf(tables: Tables): LogIndex {
 }
 
 function tooLarge(): AgentError {
-  return new AgentError("rejected", {
-    message: `The transaction reads more than ${readTreesMax.rows} keys or ${readTreesMax.bytes} bytes of trees: read them one by one, with GET /v1/kv/ and ?recurse`,
-  });
+  return rejected(
+    `The transaction reads more than ${readTreesMax.rows} keys or ${readTreesMax.bytes} bytes of trees: read them one by one, with GET /v1/kv/ and ?recurse`,
+  );
 }

@@ -22,11 +22,10 @@ import { historyPrefixesMax, versionsPerKeyMax } from "../../types/work-limits.t
 import { aclTableNames, putAclRecord } from "../tables/acl-tables.ts";
 import type { ChangeLogHead } from "../tables/change-log.ts";
 import type { LoggedChange } from "../tables/change-queue.ts";
-import type { Effect } from "../model/changes.ts";
+import type { Effect, HistoryRule } from "../model/changes.ts";
 import type { CaRecord } from "../model/ca-records.ts";
 import { completeCa } from "../apply/connect-ca.ts";
 import { isEnabledBy, longestFirst } from "../tables/kv-history.ts";
-import type { HistoryRule } from "../model/changes.ts";
 import type { CheckRecord, KvRecord, SessionRecord } from "../model/records.ts";
 import { checksOf } from "../apply/sessions.ts";
 import { shared } from "./sharing.ts";

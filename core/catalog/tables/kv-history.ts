@@ -10,10 +10,9 @@ import { AgeList } from "../../structures/age-list.ts";
 import type { RowId } from "../../structures/packed-rows.ts";
 import { emptyBytes } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import type { Retention } from "../model/changes.ts";
+import type { HistoryRule, Retention } from "../model/changes.ts";
 import { RetainedKeys } from "./retained-keys.ts";
 import type { KvRecord, LeaderTime } from "../model/records.ts";
-import type { HistoryRule } from "../model/changes.ts";
 
 /**
  * A version counts for this much besides its key and value. That is more than its memory, because

@@ -1,7 +1,7 @@
 /** The way to an agent's HTTP API. Paths are not yet escaped, and bodies are parsed JSON. */
 import { type Clock, pause } from "../../ports/clock.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError } from "../../types/errors.ts";
+import { AgentError, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { JsonObject, StringMap } from "../../types/json.ts";
 
@@ -39,7 +39,7 @@ export function latestOf<Body>(
     while (!cancel.aborted) {
       try {
         for await (const body of link.watch(path, cancel)) {
-          if (!body || !isUsable(body as Body)) throw new AgentError("rejected", { message: `${path} has no certificate yet` });
+          if (!body || !isUsable(body as Body)) throw rejected(`${path} has no certificate yet`);
           latest = body as Body;
           onAnswer();
         }

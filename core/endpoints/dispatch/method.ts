@@ -6,7 +6,7 @@ import type { Fields } from "../../codec/fields.ts";
 import type { Value } from "../../codec/msgpack.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { RpcCall, RpcHandler } from "../../rpc/server.ts";
-import { AgentError } from "../../types/errors.ts";
+import { rejected } from "../../types/errors.ts";
 import { encodeQueryOptions, requestDatacenter } from "../wire/query-options.ts";
 import type { Struct } from "../wire/values.ts";
 
@@ -73,14 +73,10 @@ export const done: CommandResult = { kind: "done" };
 export async function write({ store }: HandlerContext, command: Command, args: Fields, call: RpcCall): Promise<CommandResult> {
   const datacenter = requestDatacenter(args);
   const result = await store.write(command, { datacenter, token: args.text("Token"), cancel: call.cancel });
-  if (result.kind === "rejected") throw refused(result.message);
+  if (result.kind === "rejected") throw rejected(result.message);
   return result;
 }
 
-export function refused(message: string): AgentError {
-  return new AgentError("rejected", { message });
-}
-
 export function refusing(message: string): RpcHandler {
-  return () => Promise.reject(refused(message));
+  return () => Promise.reject(rejected(message));
 }

@@ -1,8 +1,8 @@
 /** The fields that select nodes, services and checks. */
 import type { Selection, ServiceSelection } from "../../catalog/model/queries.ts";
 import type { Fields } from "../../codec/fields.ts";
-import { refused } from "./method.ts";
 import { encodeMap, listOrNil, stringMapField, type Struct } from "../wire/values.ts";
+import { rejected } from "../../types/errors.ts";
 
 /** Encodes the metadata that nodes must have, and the node from which distance counts. */
 export function encodeSelection(selection: Selection, datacenter: string): Struct {
@@ -54,7 +54,7 @@ export function encodeServiceSelection(query: ServiceSelection, datacenter: stri
  */
 export function decodeServiceSelection(fields: Fields, datacenter: string): ServiceSelection {
   const service = fields.text("ServiceName");
-  if (service === "") throw refused("Must provide service name");
+  if (service === "") throw rejected("Must provide service name");
   const oldTag = fields.text("ServiceTag");
   const given = fields.texts("ServiceTags");
   const tags = !fields.flag("TagFilter") ? [] : oldTag === "" ? given : [oldTag];

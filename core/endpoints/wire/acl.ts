@@ -9,22 +9,12 @@ import {
   writeStruct,
 } from "../../acl/structs.ts";
 import type { AclRecords, AclTable } from "../../catalog/model/acl-records.ts";
-import type { Indexed } from "../../catalog/model/records.ts";
 import { Fields } from "../../codec/fields.ts";
 import type { Encodable } from "../../codec/msgpack.ts";
 import { emptyBytes, fromBase64, toBase64 } from "../../types/bytes.ts";
 import type { JsonObject } from "../../types/json.ts";
-import {
-  decodeJson,
-  encodeJsonObject,
-  encodeTime,
-  indexField,
-  millisField,
-  nanoseconds,
-  type Struct,
-  structs,
-  timeField,
-} from "./values.ts";
+import { decodeJson, encodeJsonObject, encodeTime, millisField, nanoseconds, type Struct, structs, timeField } from "./values.ts";
+import { decodeIndexed } from "./records.ts";
 
 /** `one` begins the names of methods. All are names of fields. */
 export const wireNames = {
@@ -41,11 +31,7 @@ export function encodeAclRecord<Table extends AclTable>(table: Table, record: Ac
 
 /** Throws `Malformed`. The `secretHash` of a token is "". */
 export function decodeAclRecord<Table extends AclTable>(table: Table, fields: Fields): AclRecords[Table] {
-  return { ...readStruct(table, wireReader(fields)), ...decodeIndexes(fields) } as AclRecords[Table];
-}
-
-export function decodeIndexes(fields: Fields): Indexed {
-  return { createIndex: indexField(fields, "CreateIndex"), modifyIndex: indexField(fields, "ModifyIndex") };
+  return { ...readStruct(table, wireReader(fields)), ...decodeIndexed(fields) } as AclRecords[Table];
 }
 
 /**

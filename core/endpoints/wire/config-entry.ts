@@ -8,7 +8,7 @@ import { parseDuration } from "../../go/duration.ts";
 import { packed, Unpacker } from "../../rpc/packed.ts";
 import { AgentError, assert } from "../../types/errors.ts";
 import type { Json, JsonObject } from "../../types/json.ts";
-import { decodeJson, encodeJson, indexField, nanoseconds, type Struct } from "./values.ts";
+import { decodeJson, encodeJson, nanoseconds, type Struct } from "./values.ts";
 
 export function encodeEntryRecord({ entry, createIndex, modifyIndex }: ConfigEntryRecord): Encodable {
   const struct = { ...encodeShaped(entryShapes[entry.Kind], entry), CreateIndex: createIndex, ModifyIndex: modifyIndex };
@@ -21,8 +21,8 @@ export function decodeEntryRecord(value: Value, kind?: string): ConfigEntryRecor
   const json = { ...(decodeJson(fields.map) as JsonObject), Kind: kind ?? fields.text("Kind") };
   return {
     entry: orMalformed(() => decodeEntry(json, "agent")),
-    createIndex: indexField(fields, "CreateIndex"),
-    modifyIndex: indexField(fields, "ModifyIndex"),
+    createIndex: fields.unsigned("CreateIndex"),
+    modifyIndex: fields.unsigned("ModifyIndex"),
   };
 }
 

@@ -14,7 +14,7 @@ import {
   readEnds,
 } from "../../connect/intentions.ts";
 import { emptyBytes, fromBase64, toBase64 } from "../../types/bytes.ts";
-import { decodeJson, encodeJsonObject, encodeMap, encodeTime, indexField, type Struct, timeField } from "./values.ts";
+import { decodeJson, encodeJsonObject, encodeMap, encodeTime, type Struct, timeField } from "./values.ts";
 
 export function encodeIntention(intention: Intention & Partial<Indexed>): Struct {
   const hash = fromBase64(intention.hash);
@@ -45,8 +45,8 @@ export function decodeIntention(fields: Fields): IntentionRecord {
     hash: toBase64(fields.bytes("Hash") ?? emptyBytes),
     created: timeField(fields, "CreatedAt") ?? 0,
     updated: timeField(fields, "UpdatedAt") ?? 0,
-    createIndex: indexField(fields, "CreateIndex"),
-    modifyIndex: indexField(fields, "ModifyIndex"),
+    createIndex: fields.unsigned("CreateIndex"),
+    modifyIndex: fields.unsigned("ModifyIndex"),
   };
 }
 

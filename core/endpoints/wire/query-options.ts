@@ -3,7 +3,7 @@ import type { Consistency, ReadMeta } from "../../api/store.ts";
 import type { Fields } from "../../codec/fields.ts";
 import { noPathToDatacenter } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
-import { indexField, millisField, nanoseconds, type Struct } from "./values.ts";
+import { millisField, nanoseconds, type Struct } from "./values.ts";
 
 /** structs.QueryOptions without the filter, which is part of a query. */
 export interface QueryOptions {
@@ -40,7 +40,7 @@ export function decodeQueryOptions(fields: Fields): QueryOptions {
   return {
     consistency: fields.flag("AllowStale") ? "stale" : consistent ? "consistent" : "default",
     token: fields.text("Token"),
-    minIndex: indexField(fields, "MinQueryIndex"),
+    minIndex: fields.unsigned("MinQueryIndex"),
     wait: Math.max(0, millisField(fields, "MaxQueryTime")),
   };
 }
@@ -58,7 +58,7 @@ export function encodeQueryMeta(meta: ReadMeta): Struct {
 
 export function decodeQueryMeta(fields: Fields): ReadMeta {
   return {
-    index: indexField(fields, "Index"),
+    index: fields.unsigned("Index"),
     knownLeader: fields.flag("KnownLeader"),
     lastContact: Math.floor(millisField(fields, "LastContact")),
     ...(fields.flag("ResultsFilteredByACLs") && { isFiltered: true }),

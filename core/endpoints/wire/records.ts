@@ -31,7 +31,6 @@ import {
   encodeMap,
   exactText,
   filled,
-  indexField,
   listOrNil,
   millisField,
   nanoseconds,
@@ -48,8 +47,8 @@ function encodeIndexed({ createIndex, modifyIndex }: Indexed): Struct {
   return { CreateIndex: createIndex, ModifyIndex: modifyIndex };
 }
 
-function decodeIndexed(fields: Fields): Indexed {
-  return { createIndex: indexField(fields, "CreateIndex"), modifyIndex: indexField(fields, "ModifyIndex") };
+export function decodeIndexed(fields: Fields): Indexed {
+  return { createIndex: fields.unsigned("CreateIndex"), modifyIndex: fields.unsigned("ModifyIndex") };
 }
 
 /** Removes the indexes from a record that a client sent. */
@@ -320,7 +319,7 @@ export function decodeKv(fields: Fields): KvRecord {
     key: exactText(fields, "Key"),
     value: fields.bytes("Value") ?? emptyBytes,
     flags: fields.uint64("Flags"),
-    lockIndex: indexField(fields, "LockIndex"),
+    lockIndex: fields.unsigned("LockIndex"),
     session: fields.text("Session") || undefined,
     ...decodeIndexed(fields),
     time: 0,

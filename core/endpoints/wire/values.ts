@@ -20,11 +20,6 @@ export function millisField(fields: Fields, name: string): Millis {
   return fields.int64(name) / 1e6;
 }
 
-/** Reads an index or a counter. Both stay below 2^53 in practice. */
-export function indexField(fields: Fields, name: string): number {
-  return fields.unsigned(name);
-}
-
 /**
  * Reads text that must come back as the same bytes, such as a key of the KV store. Throws
  * `Malformed` if the bytes are not UTF-8.

@@ -23,7 +23,6 @@ import {
   idFault,
   isPrimary,
   keepsTokens,
-  refused,
   type ServerContext,
   tokenForRemote,
   type TokenRecord,
@@ -47,6 +46,7 @@ import {
   type NodeId,
   pause,
   type ReadOptions,
+  rejected,
   type Runtime,
   text,
   unreachable,
@@ -94,7 +94,7 @@ export class AclAdmin implements AclAdminApi {
   async perform(request: AclRequest, options: Partial<ReadOptions> = {}): Promise<unknown> {
     const { config, store } = this.#options;
     const { datacenter, token = "" } = options;
-    if (!config.acl.isEnabled) throw refused("ACL support disabled");
+    if (!config.acl.isEnabled) throw rejected("ACL support disabled");
     if (JSON.stringify(request).length > requestLengthMax)
       throw new AgentError("too-large", { message: `An ACL record may have at most ${requestLengthMax} bytes: split it` });
     if (datacenter && datacenter !== config.datacenter) return this.#forward(datacenter, request, options);
@@ -170,7 +170,7 @@ export class AclAdmin implements AclAdminApi {
         return this.#logOut(secret);
       case "bootstrap":
         if (!isPrimary(config))
-          throw refused(`ACL support disabled: bootstrap in the primary datacenter, ${config.acl.primaryDatacenter}`);
+          throw rejected(`ACL support disabled: bootstrap in the primary datacenter, ${config.acl.primaryDatacenter}`);
         if (!raft.isLeader()) return callLeader(aclCall(request, undefined));
         return this.#bootstrap(request.secret);
       case "replication":
@@ -200,7 +200,7 @@ export class AclAdmin implements AclAdminApi {
       const found = Number.parseInt(text((await files.get(resetFile)) ?? emptyBytes), 10) || 0;
       const fault = bootstrapFault(found, resetIndex);
       if (found === 0) throw new AgentError("permission-denied", { message: fault });
-      if (found !== resetIndex) throw refused(fault);
+      if (found !== resetIndex) throw rejected(fault);
     }
     checkChosenId(this.#options, "SecretID", secret);
     const token = managementToken(this.#options, { description: "Bootstrap Token (Global Management)", secret });
@@ -240,7 +240,7 @@ export class AclAdmin implements AclAdminApi {
   #isGlobal(request: AclRequest, secret: string): boolean {
     const options = this.#options;
     const local = (refusal: string): false => {
-      if (!keepsTokens(options.config)) throw refused(refusal);
+      if (!keepsTokens(options.config)) throw rejected(refusal);
       return false;
     };
     if (request.kind === "logout") return findBySecret(options, secret)?.isLocal !== true;
@@ -278,7 +278,7 @@ export class AclAdmin implements AclAdminApi {
       const row = await checked();
       if (await this.#write({ kind: "aclPut", index, ...row })) return this.#stored(row.table, row.record.id);
     }
-    throw refused("Cannot write the ACL record, because other requests keep changing it. Try again");
+    throw rejected("Cannot write the ACL record, because other requests keep changing it. Try again");
   }
 
   async #create(record: AclFields<"tokens">): Promise<TokenRecord> {
@@ -289,12 +289,12 @@ export class AclAdmin implements AclAdminApi {
   async #delete({ table, id }: AclRequestOf<"delete">, caller: Caller): Promise<void> {
     const found = find(this.#options, table, id);
     if (table === "tokens") {
-      if (idFault(id) !== undefined) throw refused("Accessor ID is missing or an invalid UUID");
-      if (id === anonymous.accessor) throw refused("Delete operation not permitted on the anonymous token");
-      if (found?.id === caller.accessor) throw refused("Deletion of the request's authorization token is not permitted");
+      if (idFault(id) !== undefined) throw rejected("Accessor ID is missing or an invalid UUID");
+      if (id === anonymous.accessor) throw rejected("Delete operation not permitted on the anonymous token");
+      if (found?.id === caller.accessor) throw rejected("Deletion of the request's authorization token is not permitted");
     }
     const builtIn = table === "policies" ? builtInPolicies.get(id) : undefined;
-    if (builtIn !== undefined) throw refused(`Delete operation not permitted on the builtin ${builtIn.name} policy`);
+    if (builtIn !== undefined) throw rejected(`Delete operation not permitted on the builtin ${builtIn.name} policy`);
     if (found !== undefined) await this.#write({ kind: "aclDelete", table, id, sparesGlobal: !isPrimary(this.#options.config) });
   }
 
@@ -310,14 +310,14 @@ export class AclAdmin implements AclAdminApi {
   async #write(command: AclCommand): Promise<boolean> {
     const { store } = this.#options;
     const result = await store.write(command);
-    if (result.kind === "rejected") throw refused(result.message);
+    if (result.kind === "rejected") throw rejected(result.message);
     await store.fresh("default");
     return result.kind === "took" && result.effect;
   }
 
   #stored<Table extends AclTable>(table: Table, id: string): AclRecords[Table] {
     const record = find(this.#options, table, id);
-    if (record === undefined) throw refused("The ACL record was written, but another request has already deleted it");
+    if (record === undefined) throw rejected("The ACL record was written, but another request has already deleted it");
     return record;
   }
 }

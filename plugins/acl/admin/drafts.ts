@@ -7,9 +7,8 @@ import {
   hashed,
   idFault,
   isPrimary,
-  refused,
 } from "../../../core/agent/extension.ts";
-import { type AgentConfig, formatDuration, goQuote, inTurns, unreachable, uuid } from "../../../core/plugin/mod.ts";
+import { type AgentConfig, formatDuration, goQuote, inTurns, rejected, unreachable, uuid } from "../../../core/plugin/mod.ts";
 import type { Logins } from "../login/login.ts";
 import { builtInPolicies, find, namePatterns, type RecordOptions } from "../records.ts";
 import { allowedCharacters, checkedSources } from "./sources.ts";
@@ -44,12 +43,12 @@ async function checkedPolicy(options: RecordOptions, draft: AclFields<"policies"
   const before = replacedBy(options, "policies", "Policy", draft);
   const builtIn = builtInPolicies.get(draft.id);
   if (/^builtin\//i.test(draft.name) && draft.name !== builtIn?.name)
-    throw refused("Invalid Policy: invalid Name. Names cannot be prefixed with 'builtin/'");
+    throw rejected("Invalid Policy: invalid Name. Names cannot be prefixed with 'builtin/'");
   if (builtIn !== undefined) {
     if (draft.datacenters.length > 0)
-      throw refused(`Changing the Datacenters of the builtin ${builtIn.name} policy is not permitted`);
+      throw rejected(`Changing the Datacenters of the builtin ${builtIn.name} policy is not permitted`);
     if (draft.rules !== before?.rules)
-      throw refused(`Changing the Rules for the builtin ${builtIn.name} policy is not permitted`);
+      throw rejected(`Changing the Rules for the builtin ${builtIn.name} policy is not permitted`);
   }
   await inTurns(options.clock, checkNewRules(draft.rules));
   return hashed(options.crypto, { ...draft, id: before?.id ?? uuid(options.crypto) });
@@ -64,13 +63,13 @@ function checkedRole(options: RecordOptions, draft: AclFields<"roles">): AclFiel
 async function checkedMethod(options: DraftOptions, draft: AclFields<"authMethods">): Promise<AclFields<"authMethods">> {
   checkName("Auth Method", draft.id);
   const type = find(options, "authMethods", draft.id)?.type ?? draft.type;
-  if (draft.type !== "" && draft.type !== type) throw refused("the Type field of an Auth Method is immutable");
+  if (draft.type !== "" && draft.type !== type) throw rejected("the Type field of an Auth Method is immutable");
   const fault = draft.tokenTtlMax === 0 ? undefined : ttlFault(draft.tokenTtlMax);
-  if (fault !== undefined) throw refused(`MaxTokenTTL ${formatDuration(draft.tokenTtlMax)} ${fault}`);
+  if (fault !== undefined) throw rejected(`MaxTokenTTL ${formatDuration(draft.tokenTtlMax)} ${fault}`);
   if (!["", "local", "global"].includes(draft.tokenLocality))
-    throw refused("Invalid Auth Method: TokenLocality should be one of 'local' or 'global'");
+    throw rejected("Invalid Auth Method: TokenLocality should be one of 'local' or 'global'");
   if (draft.tokenLocality === "global" && !isPrimary(options.config))
-    throw refused("Invalid Auth Method: TokenLocality 'global' can only be used in the primary datacenter");
+    throw rejected("Invalid Auth Method: TokenLocality 'global' can only be used in the primary datacenter");
   const method = { ...draft, type, tokenTtlMax: Math.floor(draft.tokenTtlMax) };
   await (await options.logins()).checkMethod(method);
   return method;
@@ -80,18 +79,18 @@ async function checkedRule(options: DraftOptions, draft: AclFields<"bindingRules
   const before = replacedBy(options, "bindingRules", "Binding Rule", draft);
   const authMethod = before?.authMethod ?? draft.authMethod;
   if (draft.authMethod !== "" && draft.authMethod !== authMethod)
-    throw refused("the AuthMethod field of an Binding Rule is immutable");
-  if (authMethod === "") throw refused("Invalid Binding Rule: no AuthMethod is set");
+    throw rejected("the AuthMethod field of an Binding Rule is immutable");
+  if (authMethod === "") throw rejected("Invalid Binding Rule: no AuthMethod is set");
   const method = find(options, "authMethods", authMethod);
-  if (method === undefined) throw refused(`cannot find auth method with name ${goQuote(authMethod)}`);
+  if (method === undefined) throw rejected(`cannot find auth method with name ${goQuote(authMethod)}`);
   const rule = { ...draft, authMethod, id: before?.id ?? uuid(options.crypto) };
   (await options.logins()).checkRule(rule, method);
   return rule;
 }
 
 function checkName(noun: keyof typeof namePatterns, name: string): void {
-  if (name === "") throw refused(`Invalid ${noun}: no Name is set`);
-  if (!namePatterns[noun].test(name)) throw refused(`Invalid ${noun}: invalid Name. ${allowedCharacters}`);
+  if (name === "") throw rejected(`Invalid ${noun}: no Name is set`);
+  if (!namePatterns[noun].test(name)) throw rejected(`Invalid ${noun}: invalid Name. ${allowedCharacters}`);
 }
 
 /** The record that a draft with an ID replaces. Undefined for a draft without one. */
@@ -102,8 +101,8 @@ function replacedBy<Table extends "policies" | "roles" | "bindingRules">(
   { id }: { readonly id: string },
 ) {
   if (id === "") return undefined;
-  if (idFault(id) !== undefined) throw refused(`${noun} ID invalid UUID`);
+  if (idFault(id) !== undefined) throw rejected(`${noun} ID invalid UUID`);
   const before = find(options, table, id);
-  if (before === undefined) throw refused(`cannot find ${noun.toLowerCase()} ${id}`);
+  if (before === undefined) throw rejected(`cannot find ${noun.toLowerCase()} ${id}`);
   return before;
 }

@@ -5,10 +5,9 @@ import {
   hiddenSecret,
   newToken,
   readKey,
-  refused,
   type TokenRecord,
 } from "../../../core/agent/extension.ts";
-import { AgentError, type Blocking, inTurns, messageOf, type Steps, type StoreApi } from "../../../core/plugin/mod.ts";
+import { AgentError, type Blocking, inTurns, messageOf, rejected, type Steps, type StoreApi } from "../../../core/plugin/mod.ts";
 import { type LegacyDraft, type LegacyToken, legacyTokens } from "../legacy.ts";
 import { find, managementToken, type RecordOptions } from "../records.ts";
 import type { AclResults } from "../requests.ts";
@@ -22,14 +21,14 @@ export async function legacyToken(
   { secret, name, type, rules }: LegacyDraft,
   before: TokenRecord | undefined,
 ): Promise<AclFields<"tokens">> {
-  if (type !== "client" && type !== "management") throw refused("Invalid ACL Type");
+  if (type !== "client" && type !== "management") throw rejected("Invalid ACL Type");
   if (before !== undefined && before.legacy === undefined)
-    throw refused("Cannot use legacy endpoint to modify a non-legacy token");
+    throw rejected("Cannot use legacy endpoint to modify a non-legacy token");
   if (reservedSecrets.includes(secret))
     throw new AgentError("permission-denied", { message: "Permission denied: Cannot modify root ACL" });
-  if (find(options, "tokens", secret) !== undefined) throw refused("Invalid Token: the ID is an AccessorID, which is public");
+  if (find(options, "tokens", secret) !== undefined) throw rejected("Invalid Token: the ID is an AccessorID, which is public");
   await inTurns(options.clock, checkNewRules(rules, "legacy")).catch((error: unknown) => {
-    throw refused(`ACL rule compilation failed: ${messageOf(error)}`);
+    throw rejected(`ACL rule compilation failed: ${messageOf(error)}`);
   });
   const kept = before && { id: before.id, created: before.created };
   return (type === "client" ? newToken : managementToken)(options, {

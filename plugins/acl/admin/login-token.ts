@@ -1,6 +1,6 @@
 /** Makes the token of a login. */
-import { type AclFields, newToken, refused, unknownToken } from "../../../core/agent/extension.ts";
-import { AgentError, sameData } from "../../../core/plugin/mod.ts";
+import { type AclFields, newToken, unknownToken } from "../../../core/agent/extension.ts";
+import { AgentError, rejected, sameData } from "../../../core/plugin/mod.ts";
 import { jsonStringMap } from "../../http/extension.ts";
 import { find, findByName } from "../records.ts";
 import type { AclRequestOf } from "../requests.ts";
@@ -24,10 +24,10 @@ export async function loginToken(
   const { method, rules } = terms();
   if (method === undefined) throw unknownToken();
   const noted = jsonStringMap(meta);
-  if (noted.length > metaLengthMax) throw refused(`Cannot log in: Meta may have at most ${metaLengthMax} characters`);
+  if (noted.length > metaLengthMax) throw rejected(`Cannot log in: Meta may have at most ${metaLengthMax} characters`);
   const bound = await (await options.logins()).bind(method, rules, bearer, options.config.datacenter, source);
   // Verifying may take seconds, in which an operator may have withdrawn the trust.
-  if (!sameData({ method, rules }, terms())) throw refused("Cannot log in: the auth method has just changed. Try again");
+  if (!sameData({ method, rules }, terms())) throw rejected("Cannot log in: the auth method has just changed. Try again");
 
   const isLocal = method.tokenLocality !== "global";
   const existing = (table: "policies" | "roles") =>

@@ -1,6 +1,6 @@
 /** Checks the links and identities of a token or a role. Throws `rejected` with Consul's texts. */
-import { idLookupFault, type Link, refused, type RuleSources, templates } from "../../../core/agent/extension.ts";
-import { goQuote } from "../../../core/plugin/mod.ts";
+import { idLookupFault, type Link, type RuleSources, templates } from "../../../core/agent/extension.ts";
+import { goQuote, rejected } from "../../../core/plugin/mod.ts";
 import { find, findByName, type RecordOptions } from "../records.ts";
 
 /** For each kind of link or identity. All rules of a token are compiled in one turn. */
@@ -18,20 +18,20 @@ interface Holder {
 export function checkedSources(options: RecordOptions, sources: RuleSources, { noun, isLocal, kept = [] }: Holder): RuleSources {
   const policies = checkedLinks(options, "policies", sources.policies);
   for (const { service, datacenters } of bounded("service identities", sources.serviceIdentities)) {
-    if (service === "") throw refused(`Service identity is missing the service name field on this ${noun}`);
+    if (service === "") throw rejected(`Service identity is missing the service name field on this ${noun}`);
     const subject = `Service identity ${goQuote(service)}`;
-    if (isLocal && datacenters.length > 0) throw refused(`${subject} cannot specify a list of datacenters on a local token`);
-    if (!isIdentityName(service)) throw refused(`${subject} has an invalid name. ${allowedCharacters}`);
+    if (isLocal && datacenters.length > 0) throw rejected(`${subject} cannot specify a list of datacenters on a local token`);
+    if (!isIdentityName(service)) throw rejected(`${subject} has an invalid name. ${allowedCharacters}`);
   }
   for (const { node, datacenter } of bounded("node identities", sources.nodeIdentities)) {
-    if (node === "") throw refused(`Node identity is missing the node name field on this ${noun}`);
-    if (datacenter === "") throw refused(`Node identity is missing the datacenter field on this ${noun}`);
+    if (node === "") throw rejected(`Node identity is missing the node name field on this ${noun}`);
+    if (datacenter === "") throw rejected(`Node identity is missing the datacenter field on this ${noun}`);
     if (!isIdentityName(node) && !kept.some((known) => known.node === node))
-      throw refused(`Node identity has an invalid name. ${allowedCharacters}`);
+      throw rejected(`Node identity has an invalid name. ${allowedCharacters}`);
   }
   for (const templated of bounded("templated policies", sources.templatedPolicies)) {
     const fault = templateFault(templated);
-    if (fault !== undefined) throw refused(fault);
+    if (fault !== undefined) throw rejected(fault);
   }
   return {
     policies,
@@ -47,9 +47,9 @@ export function checkedLinks(options: RecordOptions, table: "policies" | "roles"
   const complete = ({ id, name }: Link): Link => {
     const fault = id === "" ? undefined : idLookupFault(id);
     if (fault !== undefined)
-      throw refused(`Error looking up ${noun} for id ${goQuote(id)}: failed acl ${noun} lookup: index error: ${fault}`);
+      throw rejected(`Error looking up ${noun} for id ${goQuote(id)}: failed acl ${noun} lookup: index error: ${fault}`);
     const found = id === "" ? findByName(options, table, name) : find(options, table, id);
-    if (found === undefined) throw refused(`No such ACL ${noun} with ${id === "" ? "name" : "ID"} ${goQuote(id || name)}`);
+    if (found === undefined) throw rejected(`No such ACL ${noun} with ${id === "" ? "name" : "ID"} ${goQuote(id || name)}`);
     return { id: found.id, name: found.name };
   };
   return distinct(bounded(table, links).map(complete));
@@ -57,7 +57,7 @@ export function checkedLinks(options: RecordOptions, table: "policies" | "roles"
 
 function bounded<Item>(what: string, items: readonly Item[]): readonly Item[] {
   if (items.length <= sourcesMax) return items;
-  throw refused(`Cannot attach ${items.length} ${what}: the limit is ${sourcesMax}. Combine their rules in a policy`);
+  throw rejected(`Cannot attach ${items.length} ${what}: the limit is ${sourcesMax}. Combine their rules in a policy`);
 }
 
 function distinct<Item>(items: readonly Item[]): readonly Item[] {

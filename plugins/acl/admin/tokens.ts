@@ -7,11 +7,10 @@ import {
   idFault,
   idLookupFault,
   newToken,
-  refused,
   type TokenRecord,
   unknownToken,
 } from "../../../core/agent/extension.ts";
-import { type EpochMillis, formatDuration, goQuote, type Millis } from "../../../core/plugin/mod.ts";
+import { type EpochMillis, formatDuration, goQuote, type Millis, rejected } from "../../../core/plugin/mod.ts";
 import { find, findBySecret, type RecordOptions, reservedPrefix } from "../records.ts";
 import type { AclRequestOf } from "../requests.ts";
 import { checkedLinks, checkedSources } from "./sources.ts";
@@ -29,8 +28,8 @@ export function checkedToken(options: RecordOptions, draft: Draft): Token {
 export function clonedToken(options: RecordOptions, { id, description }: AclRequestOf<"clone">): Token {
   const original = findValid(options, id);
   if (original === undefined) throw unknownToken();
-  if (original.authMethod !== "") throw refused("Cannot clone a token created from an auth method");
-  if (original.legacy?.rules) throw refused("Cannot clone a legacy ACL with this endpoint");
+  if (original.authMethod !== "") throw rejected("Cannot clone a token created from an auth method");
+  if (original.legacy?.rules) throw rejected("Cannot clone a legacy ACL with this endpoint");
   const { isLocal, expires } = original;
   const links = linksOf(options, original, original.nodeIdentities);
   return newToken(options, { ...links, isLocal, expires, description: description || original.description });
@@ -39,11 +38,11 @@ export function clonedToken(options: RecordOptions, { id, description }: AclRequ
 /** Checks an accessor or a secret that the user chose. Neither may be the other of any token. */
 export function checkChosenId(options: RecordOptions, field: "AccessorID" | "SecretID", id: string): void {
   if (id === "") return;
-  if (idFault(id) !== undefined) throw refused(`Invalid Token: ${field} is not a valid UUID`);
+  if (idFault(id) !== undefined) throw rejected(`Invalid Token: ${field} is not a valid UUID`);
   if ((find(options, "tokens", id) ?? findBySecret(options, id)) !== undefined)
-    throw refused(`Invalid Token: ${field} is already in use`);
+    throw rejected(`Invalid Token: ${field} is already in use`);
   if (id.startsWith(reservedPrefix))
-    throw refused(`Invalid Token: UUIDs with the prefix ${goQuote(reservedPrefix)} are reserved`);
+    throw rejected(`Invalid Token: UUIDs with the prefix ${goQuote(reservedPrefix)} are reserved`);
 }
 
 /** Says which limit the lifetime of a token breaks, as the end of a sentence. */
@@ -55,36 +54,37 @@ export function ttlFault(ttl: Millis): string | undefined {
 function created(options: RecordOptions, draft: Draft): Token {
   const { record } = draft;
   const fault = record.id === "" ? undefined : idLookupFault(record.id);
-  if (fault !== undefined) throw refused(`Failed acl token lookup by accessor: failed acl token lookup: index error: ${fault}`);
+  if (fault !== undefined) throw rejected(`Failed acl token lookup by accessor: failed acl token lookup: index error: ${fault}`);
   checkChosenId(options, "AccessorID", record.id);
   checkChosenId(options, "SecretID", record.secret);
   if (record.id !== "" && record.id.toLowerCase() === record.secret.toLowerCase())
-    throw refused("Invalid Token: SecretID must differ from the AccessorID, which is public");
-  if (record.authMethod !== "") throw refused("AuthMethod field is disallowed outside of Login");
+    throw rejected("Invalid Token: SecretID must differ from the AccessorID, which is public");
+  if (record.authMethod !== "") throw rejected("AuthMethod field is disallowed outside of Login");
   const now = Math.floor(options.clock.wall());
   return newToken(options, { ...record, created: now, expires: expiryOf(draft, now), ...linksOf(options, record) });
 }
 
 function expiryOf({ record, ttl = 0 }: Draft, now: EpochMillis): EpochMillis | undefined {
-  if (ttl < 0) throw refused(`Token Expiration TTL '${formatDuration(ttl)}' should be > 0`);
-  if (ttl > 0 && record.expires !== undefined) throw refused("Token Expiration TTL and Expiration Time cannot both be set");
+  if (ttl < 0) throw rejected(`Token Expiration TTL '${formatDuration(ttl)}' should be > 0`);
+  if (ttl > 0 && record.expires !== undefined) throw rejected("Token Expiration TTL and Expiration Time cannot both be set");
   const expires = ttl > 0 ? now + Math.floor(ttl) : record.expires;
   if (expires === undefined) return undefined;
-  if (expires < now) throw refused("ExpirationTime cannot be before CreateTime");
+  if (expires < now) throw rejected("ExpirationTime cannot be before CreateTime");
   const fault = ttlFault(expires - now);
-  if (fault !== undefined) throw refused(`ExpirationTime ${fault} in the future (was ${formatDuration(expires - now)})`);
+  if (fault !== undefined) throw rejected(`ExpirationTime ${fault} in the future (was ${formatDuration(expires - now)})`);
   return expires;
 }
 
 function replaced(options: RecordOptions, { record, ttl = 0 }: Draft): Token {
   const { id, description } = record;
   const before = findValid(options, id);
-  if (before === undefined) throw refused(`Cannot find token ${goQuote(id)}`);
+  if (before === undefined) throw rejected(`Cannot find token ${goQuote(id)}`);
   if (record.secret !== "" && findBySecret(options, record.secret)?.id !== before.id)
-    throw refused("Changing a tokens SecretID is not permitted");
-  if (record.isLocal !== before.isLocal) throw refused(`cannot toggle local mode of ${id}`);
-  if (record.authMethod !== "" && record.authMethod !== before.authMethod) throw refused(`Cannot change AuthMethod of ${id}`);
-  if (ttl !== 0 || (record.expires ?? before.expires) !== before.expires) throw refused(`Cannot change expiration time of ${id}`);
+    throw rejected("Changing a tokens SecretID is not permitted");
+  if (record.isLocal !== before.isLocal) throw rejected(`cannot toggle local mode of ${id}`);
+  if (record.authMethod !== "" && record.authMethod !== before.authMethod) throw rejected(`Cannot change AuthMethod of ${id}`);
+  if (ttl !== 0 || (record.expires ?? before.expires) !== before.expires)
+    throw rejected(`Cannot change expiration time of ${id}`);
   const { createIndex: _created, modifyIndex: _modified, legacy: _upgraded, ...kept } = before;
   return hashed(options.crypto, { ...kept, description, ...linksOf(options, record, before.nodeIdentities) });
 }

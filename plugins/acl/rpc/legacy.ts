@@ -1,20 +1,18 @@
 /** The methods of ACL behind the API from before Consul 1.4. */
 import {
   type Call,
-  decodeIndexes,
+  decodeIndexed,
   decodeQueryOptions,
   encodeList,
   Fields,
-  indexField,
   type NamedHandler,
   readCall,
-  refused,
   refusing,
   structs,
   type Value,
   writeCall,
 } from "../../../core/agent/extension.ts";
-import { type Clock, inTurns } from "../../../core/plugin/mod.ts";
+import { type Clock, inTurns, rejected } from "../../../core/plugin/mod.ts";
 import { legacyTokens, readLegacy, writeLegacy } from "../legacy.ts";
 import type { AclAdminApi, AclResults, LegacyRequest } from "../requests.ts";
 import { metaAt } from "./reads.ts";
@@ -30,8 +28,8 @@ export function legacyCall(request: LegacyRequest): Call<unknown> {
 
 function decodeList(reply: Value): AclResults["legacyList"] {
   const fields = new Fields(reply);
-  const tokens = structs(fields, "ACLs").map((token) => ({ ...readLegacy(token), ...decodeIndexes(token) }));
-  return { tokens, index: indexField(fields, "Index") };
+  const tokens = structs(fields, "ACLs").map((token) => ({ ...readLegacy(token), ...decodeIndexed(token) }));
+  return { tokens, index: fields.unsigned("Index") };
 }
 
 export function legacyHandlers(admin: AclAdminApi, clock: Clock): readonly NamedHandler[] {
@@ -46,7 +44,7 @@ export function legacyHandlers(admin: AclAdminApi, clock: Clock): readonly Named
       async (args, { cancel }) => {
         const [draft, options] = [readLegacy(args.fields("ACL")), { token: args.text("Token"), cancel }];
         if (args.text("Op") === "set") return admin.perform({ kind: "legacyPut", ...draft }, options);
-        if (args.text("Op") !== "delete") throw refused("Invalid ACL Operation");
+        if (args.text("Op") !== "delete") throw rejected("Invalid ACL Operation");
         await admin.perform({ kind: "legacyDelete", secret: draft.secret }, options);
         return "";
       },

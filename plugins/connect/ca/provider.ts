@@ -8,7 +8,6 @@ import {
   type CaRecord,
   firstCaConfiguration,
   isPrimary,
-  refused,
   rootsOf,
   type ServerContext,
   topics,
@@ -21,6 +20,7 @@ import {
   type Logger,
   messageOf,
   type QueryKind,
+  rejected,
   type Runtime,
   sameData,
   type StringMap,
@@ -59,8 +59,8 @@ export class CaProvider {
   /** Throws `rejected` if this server is no authority. */
   tools(): CaDependencies {
     const { certificates, clock, crypto, name } = this.#options.runtime;
-    if (!this.#options.currentConfig().connect.isEnabled) throw refused("Connect must be enabled in order to use this endpoint");
-    if (certificates === undefined) throw refused(`Connect needs certificates, which the runtime "${name}" cannot make`);
+    if (!this.#options.currentConfig().connect.isEnabled) throw rejected("Connect must be enabled in order to use this endpoint");
+    if (certificates === undefined) throw rejected(`Connect needs certificates, which the runtime "${name}" cannot make`);
     return { certificates, clock, crypto };
   }
 
@@ -106,7 +106,7 @@ export class CaProvider {
   configure({ provider, config, state = {}, isForced }: CaConfiguration): Promise<void> {
     return this.change(async (before) => {
       const old = before?.configuration;
-      if (Object.keys(state).length > 0 && !sameData(state, old?.state)) throw refused(stateIsReadOnly);
+      if (Object.keys(state).length > 0 && !sameData(state, old?.state)) throw rejected(stateIsReadOnly);
       if (provider === old?.provider && sameData(config, old.config)) return before;
       const configuration = { provider, config, state: stateOf(config) ?? old?.state, isForced };
       if (before !== undefined) return reconfigured(this.tools(), before, configuration);
@@ -127,13 +127,13 @@ export class CaProvider {
       const result = await store.write(
         before ? { kind: "caReplace", ca, index: before.modifyIndex } : { kind: "caCreate", ...ca },
       );
-      if (result.kind === "rejected") throw refused(result.message);
+      if (result.kind === "rejected") throw rejected(result.message);
       await store.fresh("default");
       if (result.kind !== "took" || !result.effect) continue;
       logger.log("info", ca.root.id === before?.root.id ? "CA updated" : "CA has a new root", { root: ca.root.id });
       return;
     }
-    throw refused("Cannot change the CA, because others keep changing it. Try again");
+    throw rejected("Cannot change the CA, because others keep changing it. Try again");
   }
 
   #found(configuration: CaConfiguration): Promise<CaFields> {
@@ -150,7 +150,7 @@ export class CaProvider {
 }
 
 function uninitialised(): AgentError {
-  return refused(
+  return rejected(
     "CA is uninitialized and unable to sign certificates yet: the primary datacenter has not signed for this one. " +
       "The leader's log says why",
   );

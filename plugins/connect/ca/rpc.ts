@@ -13,7 +13,6 @@ import {
   encodeMap,
   encodeTime,
   Fields,
-  indexField,
   parseSpiffe,
   permissionsTo,
   readCall,
@@ -181,7 +180,7 @@ function decodeIssued(fields: Fields): Issued {
     uri: fields.text("ServiceURI") || fields.text("AgentURI"),
     notBefore: timeField(fields, "ValidAfter") ?? 0,
     notAfter: timeField(fields, "ValidBefore") ?? 0,
-    index: indexField(fields, "ModifyIndex"),
+    index: fields.unsigned("ModifyIndex"),
   };
 }
 

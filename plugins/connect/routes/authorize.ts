@@ -17,6 +17,7 @@ import {
   type ApiContext,
   cacheHeaders,
   callerOf,
+  HttpError,
   type HttpReply,
   type HttpRequest,
   isPretty,
@@ -24,14 +25,13 @@ import {
   jsonReply,
   readBody,
   readToken,
-  HttpError,
   refuseNamespace,
-  rejected,
   type Route,
   string,
   struct,
   textOf,
 } from "../../http/extension.ts";
+import { rejected } from "../../../core/plugin/mod.ts";
 
 const question = struct(
   "structs.ConnectAuthorizeRequest",

@@ -20,6 +20,7 @@ import {
   parseJson,
   parseUint64,
   type ReadMeta,
+  rejected,
   text,
   utf8,
 } from "../../../core/plugin/mod.ts";
@@ -36,7 +37,6 @@ import {
   jsonReply,
   readParameters,
   refuseNamespace,
-  rejected,
   rendered,
   type RenderedBody,
   type Route,

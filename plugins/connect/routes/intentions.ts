@@ -25,6 +25,7 @@ import {
   failedWith,
   goQuote,
   messageOf,
+  rejected,
   utf8,
 } from "../../../core/plugin/mod.ts";
 import {
@@ -42,7 +43,6 @@ import {
   type Method,
   readParameters,
   refuseNamespace,
-  rejected,
   rendered,
   renderedObject,
   renderers,

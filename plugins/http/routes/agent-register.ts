@@ -16,7 +16,7 @@ import { validateCheckDefinition, validateServiceDefinition } from "../../../cor
 import { tenancy } from "../../../core/definitions/later-fields.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { type LiteralJson, readJson } from "../../../core/go/json.ts";
-import { decodeOrRefuse, jsonBodyBytesMax, readBody, rejected, textOf } from "../bodies.ts";
+import { decodeOrRefuse, jsonBodyBytesMax, readBody, textOf } from "../bodies.ts";
 import { callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
@@ -24,6 +24,7 @@ import { string, struct } from "../../../core/go/json-decode.ts";
 import { readToken, refuseNamespace, readEnable } from "../query.ts";
 import { emptyReply, HttpError } from "../reply.ts";
 import { requiredName } from "./selection.ts";
+import { rejected } from "../../../core/types/errors.ts";
 
 export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;

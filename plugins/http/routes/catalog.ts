@@ -13,7 +13,6 @@ import {
   list,
   readBody,
   registerRequest,
-  rejected,
   serviceFields,
   stringMap,
   textOf,
@@ -38,6 +37,7 @@ import { nodeJson, nodeListParts, nodeMapParts, serviceNodeJson } from "../shape
 import { rendered } from "../shared.ts";
 import { translation } from "./translate.ts";
 import { discoveryRead, readInstances, readSelection, requiredName } from "./selection.ts";
+import { rejected } from "../../../core/types/errors.ts";
 
 export function catalogRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;

@@ -2,7 +2,7 @@
 import type { CoordinateEntry } from "../../../core/catalog/model/queries.ts";
 import type { Coordinate } from "../../../core/types/coordinate.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
-import { coordinateUpdate, fields, number, readBody, rejected, textOf } from "../bodies.ts";
+import { coordinateUpdate, fields, number, readBody, textOf } from "../bodies.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Method, Route } from "../extension.ts";
 import type { Decoded } from "../../../core/go/json-decode.ts";
@@ -11,6 +11,7 @@ import { isPretty, readParameters, writeOptions } from "../query.ts";
 import { emptyReply, HttpError, jsonBody, jsonReply } from "../reply.ts";
 import { coordinateEntryJson } from "../shapes.ts";
 import { rendered, renderedList, withoutIndex } from "../shared.ts";
+import { rejected } from "../../../core/types/errors.ts";
 
 export function coordinateRoutes(context: ApiContext): readonly Route[] {
   const route = (method: Method, path: string, handle: Route["handle"]): Route => ({

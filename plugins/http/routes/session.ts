@@ -6,7 +6,7 @@ import { sessionFault } from "../../../core/catalog/model/validate-session.ts";
 import type { WriteOptions } from "../../../core/api/store.ts";
 import { uuid } from "../../../core/ports/crypto.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { decodeBody, fields, list, optionalBody, rejected, textOf, textsOf } from "../bodies.ts";
+import { decodeBody, fields, list, optionalBody, textOf, textsOf } from "../bodies.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { any, custom, type DecodedFields, slice, string, struct, uint64 } from "../../../core/go/json-decode.ts";
@@ -17,6 +17,7 @@ import { booleanReply, HttpError, jsonBody, jsonReply } from "../reply.ts";
 import { sessionJson } from "../shapes.ts";
 import { rendered } from "../shared.ts";
 import { requiredName } from "./selection.ts";
+import { rejected } from "../../../core/types/errors.ts";
 
 export function sessionRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;

@@ -4,20 +4,9 @@ import { cutMessage, isReadOnly, isTreeRead, txnOpsMax } from "../../../core/cat
 import { readKey } from "../../../core/api/read-key.ts";
 import type { ReadMeta } from "../../../core/api/store.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { AgentError, rejected } from "../../../core/types/errors.ts";
 import { tenancy } from "../../../core/definitions/later-fields.ts";
-import {
-  checkFields,
-  fields,
-  healthCheck,
-  nodeService,
-  number,
-  rejected,
-  serviceFields,
-  stringMap,
-  textOf,
-  txnNode,
-} from "../bodies.ts";
+import { checkFields, fields, healthCheck, nodeService, number, serviceFields, stringMap, textOf, txnNode } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import {

@@ -19,7 +19,7 @@ import { Assembler } from "../../../raft/pieces.ts";
 import type { SnapshotContent } from "../../../raft/snapshot-transfer.ts";
 import { Turns } from "../../../time/turns.ts";
 import type { Bytes } from "../../../types/bytes.ts";
-import { AgentError } from "../../../types/errors.ts";
+import { badRequest } from "../../../types/errors.ts";
 import { isUint64, type LogIndex } from "../../../types/ids.ts";
 import type { StoreMetrics } from "./store-metrics.ts";
 
@@ -37,7 +37,7 @@ export function encodeCommand(command: Command): Bytes {
 /** Plugins and embedding programs write commands themselves, and the type allows -1 and 0.5. */
 function checkFlags(op: KvOp | Extract<TxnOp, { on: "kv" }>): void {
   if ("flags" in op && !isUint64(op.flags))
-    throw new AgentError("bad-request", { message: `The flags of ${goQuote(op.key)} must be a whole number from 0 to 2^64-1` });
+    throw badRequest(`The flags of ${goQuote(op.key)} must be a whole number from 0 to 2^64-1`);
 }
 
 /**

@@ -33,7 +33,7 @@ import type { RaftStatus } from "../../../raft/status.ts";
 import { decodeMessage, encodeMessage } from "../../../raft/wire.ts";
 import { Turns } from "../../../time/turns.ts";
 import type { Bytes } from "../../../types/bytes.ts";
-import { AgentError } from "../../../types/errors.ts";
+import { AgentError, noLeader, rejected } from "../../../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../../types/ids.ts";
 import type { Identities } from "../../leader/identities.ts";
 import { refusalForOlder } from "./version-check.ts";
@@ -254,7 +254,7 @@ export class RaftNode {
    */
   async transferLeadership(to: NodeId | undefined): Promise<void> {
     const others = this.#successors();
-    const refuse = (why: string): AgentError => new AgentError("rejected", { message: `Cannot transfer the leadership: ${why}` });
+    const refuse = (why: string): AgentError => rejected(`Cannot transfer the leadership: ${why}`);
     if (to === this.#options.nodeId) throw refuse("that server leads already");
     if (to !== undefined && this.#isReadReplica(to)) throw refuse("that server is a read replica");
     if (others.length === 0) throw refuse("no other server has a vote");
@@ -371,7 +371,7 @@ export class RaftNode {
   }
 
   #running(): RaftDriver {
-    if (this.#driver === undefined) throw new AgentError("no-leader", { message: "No cluster leader" });
+    if (this.#driver === undefined) throw noLeader();
     return this.#driver;
   }
 

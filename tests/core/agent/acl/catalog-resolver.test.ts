@@ -1,7 +1,6 @@
 import { CatalogResolver, type FreshCatalog } from "../../../../core/agent/acl/catalog-resolver.ts";
-import { noLeader } from "../../../../core/agent/server/forward.ts";
 import type { AclConfig } from "../../../../core/config/acl.ts";
-import { messageOf } from "../../../../core/types/errors.ts";
+import { messageOf, noLeader } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { crypto, Rig } from "./rig.ts";
 
