@@ -11,7 +11,7 @@ import type { Answers, QueryKind, QueryOf } from "../catalog/model/queries.ts";
 import type { AgentConfig } from "../config/config.ts";
 import type { Blocking, Consistency, ReadMeta, ReadOptions, Shared, SharedRead, StoreApi, WriteOptions } from "../api/store.ts";
 import type { Clock } from "../ports/clock.ts";
-import { type Counter, type Metrics, noMetrics } from "../ports/telemetry.ts";
+import type { Counter, Metrics } from "../ports/telemetry.ts";
 import { AgentError } from "../types/errors.ts";
 import { RateLimit } from "../time/rate-limit.ts";
 
@@ -20,7 +20,7 @@ export interface AgentStoreOptions {
   readonly store: StoreApi;
   readonly clock: Clock;
   readonly limits: () => AgentConfig["limits"];
-  readonly metrics?: Metrics;
+  readonly metrics: Metrics;
   /** Undefined if no server has ACLs. Tokens are then passed on as they are. */
   readonly tokens?: Pick<AgentTokensApi, "get" | "toSend"> | undefined;
 }
@@ -34,7 +34,7 @@ export class AgentStore implements StoreApi {
   readonly #calls: Counter;
   readonly #exceeded: Counter;
 
-  constructor({ store, clock, limits, metrics = noMetrics, tokens }: AgentStoreOptions) {
+  constructor({ store, clock, limits, metrics, tokens }: AgentStoreOptions) {
     this.#store = store;
     this.#tokens = tokens;
     this.#clock = clock;

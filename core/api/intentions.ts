@@ -7,7 +7,7 @@ import type { DestinationDraft } from "../connect/service-intentions.ts";
 import { goQuote } from "../go/text.ts";
 import type { Clock, Crypto } from "../ports/mod.ts";
 import { Turns } from "../time/turns.ts";
-import { AgentError, rejected } from "../types/errors.ts";
+import { type AgentError, rejected } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 
 /** The sources of IDs and times. */

@@ -28,7 +28,7 @@ import { decodeCheck, decodeCoordinateEntry, decodeKv, decodeServiceRecord, deco
 import type { Crypto } from "../ports/crypto.ts";
 import { unpackedArgs } from "../rpc/packed.ts";
 import { type Bytes, concat, utf8 } from "../types/bytes.ts";
-import { AgentError, rejected } from "../types/errors.ts";
+import { type AgentError, rejected } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { ConsulCa, caTypes } from "./consul-ca.ts";
 

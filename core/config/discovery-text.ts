@@ -4,8 +4,8 @@
  *   provider=aws region=eu-west-1 tag_value="my \"own\" servers"
  */
 import { goQuote, goUnquote } from "../go/text.ts";
-import { AgentError } from "../types/errors.ts";
 import type { StringMap } from "../types/json.ts";
+import { refuse } from "./schema/values.ts";
 
 export interface DiscoveryText {
   readonly provider: string;
@@ -27,17 +27,17 @@ export function parseDiscovery(entry: string): DiscoveryText {
   const text = entry.trim();
   for (let last = ""; nextKey.lastIndex < text.length; nextKey.lastIndex = nextValue.lastIndex) {
     const key = unquoted(nextKey.exec(text)?.[1]);
-    if (key === undefined && last === "") throw invalid("expected key=value. Begin with provider=NAME");
-    if (key === undefined) throw invalid(`expected key=value${last}. Put a value with spaces in double quotes`);
-    if (pairs.has(key)) throw invalid(`${key}: duplicate key`);
+    if (key === undefined && last === "") throw refuse("expected key=value. Begin with provider=NAME");
+    if (key === undefined) throw refuse(`expected key=value${last}. Put a value with spaces in double quotes`);
+    if (pairs.has(key)) throw refuse(`${key}: duplicate key`);
     nextValue.lastIndex = nextKey.lastIndex;
     const value = unquoted(nextValue.exec(text)?.[1]?.trimStart());
-    if (value === undefined) throw invalid(`${key}: put the whole value in double quotes, and write \\" and \\\\ within them`);
+    if (value === undefined) throw refuse(`${key}: put the whole value in double quotes, and write \\" and \\\\ within them`);
     pairs.set(key, value);
     last = ` after the value of ${key}`;
   }
   const provider = pairs.get("provider") ?? "";
-  if (provider === "") throw invalid('provider: missing. Begin with provider=NAME; "consul discover" lists the names');
+  if (provider === "") throw refuse('provider: missing. Begin with provider=NAME; "consul discover" lists the names');
   pairs.delete("provider");
   return { provider, options: Object.fromEntries(pairs) };
 }
@@ -59,8 +59,4 @@ export function withoutSecrets(entry: string): string {
 
 function unquoted(word: string | undefined): string | undefined {
   return word?.startsWith('"') === true ? goUnquote(word) : word;
-}
-
-function invalid(message: string): AgentError {
-  return new AgentError("config-invalid", { message });
 }

@@ -3,11 +3,11 @@
  * prints these help texts. {@link sourcesFromFlags} then turns the given flags into the sources
  * that core/config/load.ts reads.
  */
-import { AgentError } from "../types/errors.ts";
 import type { Setting, Settings } from "./schema/decode.ts";
 import { setOwn } from "../go/text.ts";
 import type { ConfigSources } from "./load.ts";
 import { atoi, parseBool, strconvFailure } from "../go/numbers.ts";
+import { refuse } from "./schema/values.ts";
 
 type FlagKind = "bool" | "string" | "int" | "duration" | "list" | "map";
 
@@ -197,8 +197,4 @@ function readBool(flag: AgentFlag, value: GivenFlag["value"]): boolean {
 function splitPair(text: string): readonly [string, string] {
   const colon = text.indexOf(":");
   return colon < 0 ? [text, ""] : [text.slice(0, colon), text.slice(colon + 1)];
-}
-
-function refuse(message: string): AgentError {
-  return new AgentError("config-invalid", { message });
 }

@@ -2,7 +2,7 @@
 import { parseDuration } from "../go/duration.ts";
 import { formatHash, hashInt, hashMap, hashString } from "../go/hash-structure.ts";
 import { goQuote } from "../go/text.ts";
-import { AgentError, rejected } from "../types/errors.ts";
+import { type AgentError, rejected } from "../types/errors.ts";
 import { isEmpty } from "../types/json.ts";
 import { chainStepsMax, splitterDepthMax } from "../types/work-limits.ts";
 import type { ConfigEntry, Route } from "./config-entries.ts";

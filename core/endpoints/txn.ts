@@ -8,7 +8,7 @@ import type { KvRecord, LeaderTime } from "../catalog/model/records.ts";
 import { cutMessage, type TxnOutcome, txnOpsMax } from "../catalog/apply/txn.ts";
 import { AgentError, rejected, unreachable } from "../types/errors.ts";
 import { type Call, type HandlerContext, type NamedHandler, write, writeCall } from "./dispatch/method.ts";
-import { type ReadMethod } from "./dispatch/read-method.ts";
+import type { ReadMethod } from "./dispatch/read-method.ts";
 import {
   decodeCheck,
   decodeKv,

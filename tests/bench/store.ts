@@ -26,6 +26,7 @@ import { decodeInPlace, encode } from "../../core/codec/cbor.ts";
 import { beginCapture } from "../../core/raft/snapshot-transfer.ts";
 import { concat } from "../../core/types/bytes.ts";
 import { silent } from "../support/raft-driver.ts";
+import { noMetrics } from "../../core/ports/telemetry.ts";
 
 const keys = Number(process.argv[2] ?? 1_000_000);
 /** The goal: no wait is longer than this many milliseconds. */
@@ -86,7 +87,7 @@ async function watched(name: string, act: () => Promise<void>, every?: () => voi
 
 const clock = createClock();
 /** Includes the pauses that a server makes while it reads or writes a snapshot. */
-const contentOf = (of: Catalog) => new StateMachine({ catalog: of, clock, metrics: new StoreMetrics() });
+const contentOf = (of: Catalog) => new StateMachine({ catalog: of, clock, metrics: new StoreMetrics(noMetrics) });
 const directory = await mkdtemp(join(tmpdir(), "proconsul-bench-"));
 const open = () => openStorage({ dataDirectory: directory, clock, crypto: createCrypto(), logger: silent });
 const head = (index: number) => ({ index, term: 1, configuration: new Uint8Array(0), configurationIndex: 0 });

@@ -20,6 +20,7 @@ import { appliedTreesMax } from "../../core/types/work-limits.ts";
 import { putToken, tokenOf } from "../support/acl-records.ts";
 import { putDefaults, putIntention, putQuery } from "../support/routing-records.ts";
 import { VirtualClock } from "../support/virtual-clock.ts";
+import { noMetrics } from "../../core/ports/telemetry.ts";
 
 const effectFactor = 8;
 /** The largest trees that a transaction may read, with some room for the fields of each record. */
@@ -35,7 +36,11 @@ const large = utf8("v".repeat(512 * 1024));
 /** A state machine with enough data for each command to change. */
 class State {
   readonly catalog = new Catalog();
-  readonly #machine = new StateMachine({ catalog: this.catalog, clock: new VirtualClock(), metrics: new StoreMetrics() });
+  readonly #machine = new StateMachine({
+    catalog: this.catalog,
+    clock: new VirtualClock(),
+    metrics: new StoreMetrics(noMetrics),
+  });
   #index = 0;
 
   constructor() {

@@ -8,6 +8,7 @@ import type { Command, CommandResult } from "../../core/catalog/model/commands.t
 import type { AgentConfig } from "../../core/config/config.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import { silent } from "./raft-driver.ts";
+import { noMetrics } from "../../core/ports/telemetry.ts";
 
 export interface Surroundings {
   readonly clock: Clock;
@@ -35,6 +36,7 @@ export function createLeader({ clock, catalog, write, members = () => [], announ
 } {
   const idle = { start() {}, look() {}, stop() {} };
   const given = {
+    metrics: noMetrics,
     clock,
     catalog,
     logger: silent,

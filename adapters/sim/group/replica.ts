@@ -20,7 +20,7 @@ import { decode, encode } from "../../../core/codec/cbor.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import { between, type Random } from "../../../core/ports/random.ts";
 import type { LogEntry, SnapshotMeta } from "../../../core/ports/storage.ts";
-import type { Logger } from "../../../core/ports/telemetry.ts";
+import { type Logger, noMetrics } from "../../../core/ports/telemetry.ts";
 import { type LeaderEvent, loadRaft, RaftDriver } from "../../../core/raft/driver.ts";
 import { type Configuration, entryCommand, type RaftMessage } from "../../../core/raft/messages.ts";
 import type { RaftMachine } from "../../../core/raft/raft.ts";
@@ -154,6 +154,7 @@ export class Replica {
     });
     const { catalog } = this;
     const given = {
+      metrics: noMetrics,
       catalog,
       clock,
       logger: silent,

@@ -40,7 +40,7 @@ import {
 export interface ChecksDriverOptions extends RunPorts {
   readonly random: Random;
   readonly logger: Logger;
-  readonly metrics?: Metrics;
+  readonly metrics: Metrics;
   readonly alarms?: Alarms;
   /** The agent's `check_output_max_size`, in bytes. */
   readonly outputMaxSize: () => number;
@@ -84,7 +84,7 @@ export class ChecksDriver {
   readonly #remoteAliases = new Map<string, RemoteAlias>();
   /** Ends a run. The key is the run's number. */
   readonly #cancels = new Map<number, { readonly id: string; readonly cancel: CancelSource }>();
-  readonly #waiting: { set(value: number): void } | undefined;
+  readonly #waiting: { set(value: number): void };
   /** Undefined until `resume`, so that loading the checks does not overwrite what was kept. */
   #statuses: PersistedStatuses | undefined;
   #timer: Timer | undefined;
@@ -98,7 +98,7 @@ export class ChecksDriver {
     this.#options = options;
     this.#machine = new ChecksMachine(options.random);
     this.#demands = new OnDemandRuns(options.clock);
-    this.#waiting = options.metrics?.gauge("checks.waiting");
+    this.#waiting = options.metrics.gauge("checks.waiting");
   }
 
   /**
@@ -266,7 +266,7 @@ export class ChecksDriver {
         if (!this.#stopped) this.#turn();
       });
     }
-    this.#waiting?.set(this.#machine.waiting);
+    this.#waiting.set(this.#machine.waiting);
   }
 
   #noticeLocalChange(): void {

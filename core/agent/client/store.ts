@@ -45,7 +45,8 @@ export interface ClientStoreOptions {
 const callTimeout: Millis = 60_000;
 /** Servers add up to this share of a wait at random. */
 const jitterShare = 1 / 16;
-const timeoutAfter = (wait: Millis): Millis => callTimeout + wait * (1 + jitterShare);
+/** The timeout of a call that may block for `wait`. */
+export const timeoutAfter = (wait: Millis): Millis => callTimeout + wait * (1 + jitterShare);
 
 type Found<Kind extends QueryKind> = { readonly meta: ReadMeta; readonly answer: Answers[Kind] };
 

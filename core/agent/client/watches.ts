@@ -21,7 +21,7 @@ import type { Blocking, Shared, SharedRead } from "../../api/store.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError, shuttingDown } from "../../types/errors.ts";
+import { type AgentError, shuttingDown } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import { type Waiter, Waiters } from "../../time/waiters.ts";
 

@@ -13,7 +13,7 @@ import type { AgentConfig } from "../../config/config.ts";
 import type { ClusterHealth, ServerHealth } from "../../api/autopilot.ts";
 import type { RaftStats } from "../../endpoints/status.ts";
 import type { Member } from "../../api/cluster.ts";
-import { type Clock, type Logger, type Metrics, noMetrics, type Timer } from "../../ports/mod.ts";
+import type { Clock, Logger, Metrics, Timer } from "../../ports/mod.ts";
 import { majority } from "../../raft/quorum.ts";
 import type { RaftServer } from "../../raft/messages.ts";
 import { messageOf } from "../../types/errors.ts";
@@ -104,7 +104,7 @@ const lookInterval: Millis = 2000;
 export interface HealthWatchOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly metrics?: Metrics;
+  readonly metrics: Metrics;
   readonly nodeId: NodeId;
   readonly config: Pick<AgentConfig, "datacenter" | "raftMultiplier" | "devMode">;
   readonly currentConfig: () => Pick<AgentConfig, "autopilot">;
@@ -127,7 +127,7 @@ export class HealthWatch {
 
   constructor(options: HealthWatchOptions) {
     this.#options = options;
-    const { metrics = noMetrics } = options;
+    const { metrics } = options;
     this.#healthyGauge = metrics.gauge("autopilot.healthy");
     this.#toleranceGauge = metrics.gauge("autopilot.failure_tolerance");
   }

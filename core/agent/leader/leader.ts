@@ -22,16 +22,7 @@ import type { Member } from "../../api/cluster.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { BarrierCommand, Command, CommandResult } from "../../catalog/model/commands.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import {
-  type Alarms,
-  type Clock,
-  type Counter,
-  type Logger,
-  type Metrics,
-  noMetrics,
-  type Sample,
-  type Timer,
-} from "../../ports/mod.ts";
+import type { Alarms, Clock, Counter, Logger, Metrics, Sample, Timer } from "../../ports/mod.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { sameData } from "../../types/same.ts";
@@ -57,7 +48,7 @@ const restoreIdleMax: Millis = 60_000;
 export interface LeaderOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly metrics?: Metrics;
+  readonly metrics: Metrics;
   readonly alarms?: Alarms | undefined;
   readonly config: Pick<AgentConfig, "datacenter" | "nodeName"> & { readonly snapshotCopy?: boolean };
   readonly currentConfig: () => Pick<AgentConfig, "autopilot" | "retention">;
@@ -90,7 +81,7 @@ export class Leader {
 
   constructor(options: LeaderOptions) {
     this.#options = options;
-    const { metrics = noMetrics } = options;
+    const { metrics } = options;
     this.#barriers = metrics.counter("raft.barrier");
     this.#barrierTime = metrics.sample("leader.barrier");
     this.#reconciliation = new Reconciliation(options);

@@ -15,7 +15,7 @@ import type { Member } from "../../api/cluster.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { CheckFields, CheckStatus, NodeRecord, ServiceFields } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import { type Clock, type Logger, type Metrics, noMetrics, type Sample, type Timer } from "../../ports/mod.ts";
+import type { Clock, Logger, Metrics, Sample, Timer } from "../../ports/mod.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { Members } from "../members/members.ts";
@@ -36,7 +36,7 @@ const serfHealthId = "serfHealth";
 export interface ReconciliationOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly metrics?: Metrics;
+  readonly metrics: Metrics;
   readonly config: Pick<AgentConfig, "datacenter" | "nodeName">;
   readonly catalog: Catalog;
   readonly raft: Pick<LeaderRaft, "write">;
@@ -69,7 +69,7 @@ export class Reconciliation {
 
   constructor(options: ReconciliationOptions) {
     this.#options = options;
-    const { metrics = noMetrics } = options;
+    const { metrics } = options;
     this.#passTime = metrics.sample("leader.reconcile");
     this.#memberTime = metrics.sample("leader.reconcileMember");
   }

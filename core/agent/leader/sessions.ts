@@ -9,7 +9,7 @@
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { SessionRecord } from "../../catalog/model/records.ts";
 import { parseDuration } from "../../go/duration.ts";
-import { type Alarms, type Clock, type Logger, type Metrics, noMetrics, type Timer } from "../../ports/mod.ts";
+import type { Alarms, Clock, Logger, Metrics, Timer } from "../../ports/mod.ts";
 import { Heap, type HeapItem } from "../../structures/heap.ts";
 import { Turns } from "../../time/turns.ts";
 import { messageOf } from "../../types/errors.ts";
@@ -19,7 +19,7 @@ import type { LeaderRaft } from "./leader-raft.ts";
 export interface SessionsOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly metrics?: Metrics;
+  readonly metrics: Metrics;
   readonly alarms?: Alarms | undefined;
   readonly catalog: Catalog;
   readonly raft: Pick<LeaderRaft, "write">;
@@ -32,7 +32,7 @@ export class Sessions {
   readonly #timers: SessionTimers;
 
   constructor(options: SessionsOptions) {
-    const { clock, logger, metrics = noMetrics, catalog, raft } = options;
+    const { clock, logger, metrics, catalog, raft } = options;
     this.#options = options;
     this.#catalog = catalog;
     const endTime = metrics.sample("session_ttl.invalidate");

@@ -2,7 +2,7 @@
  * Deleted keys leave tombstones in the catalog, so that readers of a prefix notice the deletion.
  * The leader removes them after 15 minutes (Consul 1.8, tombstone_gc.go).
  */
-import { type Alarms, type Clock, type Logger, type Metrics, noMetrics, type Sample, type Timer } from "../../ports/mod.ts";
+import type { Alarms, Clock, Logger, Metrics, Sample, Timer } from "../../ports/mod.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { EpochMillis, LogIndex, Millis } from "../../types/ids.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
@@ -14,7 +14,7 @@ const granularity: Millis = 30_000;
 export interface TombstonesOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly metrics?: Metrics;
+  readonly metrics: Metrics;
   readonly alarms?: Alarms | undefined;
   readonly raft: Pick<LeaderRaft, "write">;
 }
@@ -31,7 +31,7 @@ export class Tombstones {
 
   constructor(options: TombstonesOptions) {
     this.#options = options;
-    this.#reapTime = (options.metrics ?? noMetrics).sample("leader.reapTombstones");
+    this.#reapTime = options.metrics.sample("leader.reapTombstones");
   }
 
   /** Called when there may be new tombstones up to `index`. */

@@ -8,7 +8,7 @@ import type { CheckFields, ServiceAddress, ServiceFields } from "../../catalog/m
 import type { AgentConfig } from "../../config/config.ts";
 import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../../definitions/definitions.ts";
 import { formatDuration } from "../../go/duration.ts";
-import { AgentError, rejected } from "../../types/errors.ts";
+import { type AgentError, rejected } from "../../types/errors.ts";
 import type { JsonObject } from "../../types/json.ts";
 import type { LocalService } from "../../api/local.ts";
 

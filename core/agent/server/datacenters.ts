@@ -14,7 +14,7 @@
  */
 import type { Coordinate } from "../../types/coordinate.ts";
 import type { Fields } from "../../codec/fields.ts";
-import type { Encodable, Value } from "../../codec/msgpack.ts";
+import type { Encodable } from "../../codec/msgpack.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { DatacenterMap, Member } from "../../api/cluster.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
@@ -27,10 +27,10 @@ import { distance } from "../../serf/coordinates.ts";
 import type { MemberEventKind } from "../../serf/members.ts";
 import type { Pool } from "../../serf/pool.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError, noPathToDatacenter, rejected } from "../../types/errors.ts";
+import { type AgentError, noPathToDatacenter, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { ClientServers } from "../client/servers.ts";
-import type { ClientStore } from "../client/store.ts";
+import { type ClientStore, timeoutAfter } from "../client/store.ts";
 import { RemoteArchives } from "../../archive/remote.ts";
 import { serverOf } from "../members/servers.ts";
 
@@ -47,10 +47,6 @@ export interface DatacentersOptions {
 
 /** The maximum number of datacenters. No federation has that many. */
 const datacentersMax = 512;
-/** The timeout of a call, besides the time for which a blocking one waits. */
-const callTimeout: Millis = 60_000;
-/** Servers add up to this share of a wait at random. */
-const jitterShare = 1 / 16;
 /** Consul's servers keep connections to other datacenters for as long. */
 const idleTimeout: Millis = 120_000;
 const idleStreamsMax = 64;
@@ -108,32 +104,16 @@ export class Datacenters {
     const { defaultQueryTime, maxQueryTime } = this.#options.currentConfig();
     const blocks = minIndex === 0 ? 0 : wait === 0 ? defaultQueryTime : Math.min(wait, maxQueryTime);
     const isRead = args.has("AllowStale") && !notRepeatable.has(method);
-    const timeout = callTimeout + blocks * (1 + jitterShare);
+    const timeout = timeoutAfter(blocks);
     return this.#servers(datacenter).calls.receive({ method, args: args.map, isRead, timeout, cancel }, readToPass);
   }
 
-  /**
-   * Makes one call to any server of the datacenter. Rejects like {@link store}, and with the
-   * server's refusal.
-   */
-  async call(
-    datacenter: string,
-    call: {
-      readonly method: string;
-      readonly args: Encodable;
-      readonly isRead: boolean;
-      readonly timeout?: Millis;
-      readonly cancel?: Cancel | undefined;
-    },
-  ): Promise<Value> {
-    return this.#servers(datacenter).calls.call({ timeout: callTimeout, ...call }, (reply) => reply);
-  }
-
-  /** Lists or changes the keys of another datacenter's LAN pool. Rejects like {@link call}. */
+  /** Lists or changes the keys of another datacenter's LAN pool. Rejects like {@link forward}. */
   async keyring(datacenter: string, request: KeyringRequest): Promise<readonly KeyringAnswer[]> {
     const args = encodeKeyringRequest(request, datacenter);
     const isRead = request.operation === "list";
-    return decodeKeyringAnswers(await this.call(datacenter, { method: "Internal.KeyringOperation", args, isRead }));
+    const call = { method: "Internal.KeyringOperation", args, isRead, timeout: timeoutAfter(0) };
+    return decodeKeyringAnswers(await this.#servers(datacenter).calls.call(call, (reply) => reply));
   }
 
   /** Returns the names of all datacenters in the WAN pool, including this one, sorted. */

@@ -11,7 +11,7 @@
 import { goQuote } from "../../go/text.ts";
 import { compileRegex } from "../../go/regexp.ts";
 import type { Budget } from "../../types/budget.ts";
-import { AgentError, rejected, unreachable } from "../../types/errors.ts";
+import { type AgentError, rejected, unreachable } from "../../types/errors.ts";
 import type { Field, FieldTable } from "./filter-fields.ts";
 import { type Expression, type Operator, parseFilter } from "./filter-parser.ts";
 import { parseBool, parseInt64 } from "../../go/numbers.ts";

@@ -2,7 +2,7 @@
  * Transactions that only read. They need no log entry, so they may read large trees: item by item,
  * while commands are applied.
  */
-import { AgentError, rejected } from "../../types/errors.ts";
+import { type AgentError, rejected } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { TxnOp, TxnResult } from "../model/commands.ts";
 import type { FrozenKv } from "../tables/kv-table.ts";

@@ -2,6 +2,7 @@ import { AgentStore } from "../../../core/agent/store.ts";
 import type { StoreApi } from "../../../core/api/store.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
+import { noMetrics } from "../../../core/ports/telemetry.ts";
 
 const refusal = { code: "rate-limited", message: "RPC rate limit exceeded" };
 
@@ -19,7 +20,7 @@ function setUp(rpcRate: number, rpcMaxBurst: number) {
   } as unknown as StoreApi;
   const clock = new VirtualClock();
   const limits = { rpcRate, rpcMaxBurst } as never;
-  return { asked, clock, limited: new AgentStore({ store, clock, limits: () => limits }) };
+  return { asked, clock, limited: new AgentStore({ metrics: noMetrics, store, clock, limits: () => limits }) };
 }
 
 describe("an agent's requests to the catalog", () => {

@@ -5,7 +5,7 @@
 import type { Command, KvOp } from "../../../catalog/model/commands.ts";
 import type { QueryKind, QueryOf } from "../../../catalog/model/queries.ts";
 import type { Clock } from "../../../ports/clock.ts";
-import { type Counter, type Metrics, noMetrics, type Sample } from "../../../ports/telemetry.ts";
+import type { Counter, Metrics, Sample } from "../../../ports/telemetry.ts";
 import { BoundedSeries } from "../../../structures/bounded-series.ts";
 import type { Millis } from "../../../types/ids.ts";
 
@@ -32,7 +32,7 @@ export class StoreMetrics {
   readonly #kv: Readonly<Record<KvOp["op"], Sample>>;
   readonly #services: Readonly<Record<"catalog" | "catalogConnect" | "health" | "healthConnect", BoundedSeries<ServiceCounters>>>;
 
-  constructor(metrics: Metrics = noMetrics) {
+  constructor(metrics: Metrics) {
     const sample = (name: string): Sample => metrics.sample(name);
     const fsm = (name: string, op: string): Sample => metrics.sample(`fsm.${name}`, { op });
     const services = (raft: string): BoundedSeries<ServiceCounters> =>

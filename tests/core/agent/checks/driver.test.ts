@@ -12,6 +12,7 @@ import { assert, describe, it } from "../../../support/harness.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
 import { noCheck } from "./script.ts";
 import type { FollowNode } from "../../../../core/agent/checks/alias.ts";
+import { noMetrics } from "../../../../core/ports/telemetry.ts";
 
 class Bench {
   readonly clock = new VirtualClock();
@@ -36,6 +37,7 @@ class Bench {
       child: () => logger,
     };
     this.runner = new ChecksDriver({
+      metrics: noMetrics,
       clock: this.clock,
       random: constantRandom(0.5),
       logger,

@@ -22,6 +22,7 @@ import { AgentError } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { silent } from "../../../support/raft-driver.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
+import { noMetrics } from "../../../../core/ports/telemetry.ts";
 
 const settings: AutopilotSettings = {
   cleanupDeadServers: true,
@@ -137,6 +138,7 @@ function watchOver(raftStats: (id: string) => Promise<RaftStats>): { readonly cl
   const clock = new VirtualClock();
   const { servers, members, lastIndex, lastTerm } = view();
   const watch = new HealthWatch({
+    metrics: noMetrics,
     clock,
     logger: silent,
     nodeId: "a",

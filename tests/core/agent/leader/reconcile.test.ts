@@ -7,6 +7,7 @@ import { assert, describe, it } from "../../../support/harness.ts";
 import { registration } from "../../../support/registration.ts";
 import { silent } from "../../../support/raft-driver.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
+import { noMetrics } from "../../../../core/ports/telemetry.ts";
 
 function world() {
   const clock = new VirtualClock();
@@ -20,6 +21,7 @@ function world() {
     return catalog.apply(++index, command);
   };
   const reconciliation = new Reconciliation({
+    metrics: noMetrics,
     catalog,
     clock,
     logger: silent,

@@ -10,10 +10,10 @@ import type { Member } from "../../../../core/api/cluster.ts";
 import type { MemberEventKind } from "../../../../core/serf/members.ts";
 import type { Pool } from "../../../../core/serf/pool.ts";
 import type { RpcServer } from "../../../../core/rpc/server.ts";
-import { text } from "../../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { constantRandom } from "../../../support/virtual-clock.ts";
 import { recordingLogger, type ServedCatalog, servedCatalog, startServer, testConfig } from "../../endpoints/rpc-pair.ts";
+import { leaderCall } from "../../../../core/endpoints/status.ts";
 
 /** Returns the server "b1" of dc2, at 10.0.2.1, for the name "b1.dc2". */
 function member(name: string, status: Member["status"] = "alive", tags: Readonly<Record<string, string>> = {}): Member {
@@ -82,10 +82,7 @@ class Federation {
   }
 
   leader(datacenter: string): Promise<string> {
-    return this.served.world.settle(
-      (async () =>
-        text((await this.datacenters.call(datacenter, { method: "Status.Leader", args: {}, isRead: true })) as Uint8Array))(),
-    );
+    return this.served.world.settle((async () => this.datacenters.store(datacenter).call(leaderCall))());
   }
 }
 
@@ -97,7 +94,7 @@ describe("another datacenter", () => {
     const { datacenters } = await Federation.create();
     assert.throws(() => datacenters.store("dc2"), noPath);
     assert.throws(() => datacenters.snapshots("dc2"), noPath);
-    await assert.rejects(datacenters.call("dc2", { method: "Status.Leader", args: {}, isRead: true }), noPath);
+    await assert.rejects(datacenters.forward("dc2", "Status.Leader", new Fields(new Map())), noPath);
   });
 
   it("is asked through a server that joined, and after it left or was reaped until it stops answering", async () => {

@@ -32,7 +32,7 @@ async function follower(formats = new Map<string, number>()) {
       formatOf: (id) => formats.get(id),
       send: (to, message) => void sent.push(`${decodeMessage(message)?.kind} to ${to}`),
     },
-    state: new StateMachine({ catalog: new Catalog(), clock, metrics: new StoreMetrics() }),
+    state: new StateMachine({ catalog: new Catalog(), clock, metrics: new StoreMetrics(noMetrics) }),
   });
   await group.start(
     { host: "10.0.0.1", port: 8300 },

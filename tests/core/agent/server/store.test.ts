@@ -17,6 +17,7 @@ import { utf8 } from "../../../../core/types/bytes.ts";
 import { fc } from "../../../support/property.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
+import { noMetrics } from "../../../../core/ports/telemetry.ts";
 
 const barrier = { kind: "barrier" } as const;
 
@@ -87,7 +88,7 @@ class Follower {
           return answer;
         },
       },
-      metrics: new StoreMetrics(),
+      metrics: new StoreMetrics(noMetrics),
     });
   }
 
@@ -160,7 +161,7 @@ describe("a leader's renewal of a session", () => {
       raft: group as unknown as ServerStoreOptions["raft"],
       sessions: { renew: (id: string) => renewed.push(id) > 0 },
       currentConfig,
-      metrics: new StoreMetrics(),
+      metrics: new StoreMetrics(noMetrics),
     } as unknown as ServerStoreOptions);
     return { clock, renewed, store };
   };
@@ -204,7 +205,7 @@ describe("a write that reaches the leader through another server", () => {
       budget: { admit: (command: Command) => command },
       clock,
       catalog: new Catalog(),
-      metrics: new StoreMetrics(),
+      metrics: new StoreMetrics(noMetrics),
       raft: {
         isLeader: () => true,
         write: async (_command: Command, data: Uint8Array) => {
@@ -486,7 +487,7 @@ describe("a leader whose disk is behind those of its followers", () => {
         datacenters: { store: () => follower.dc2 },
         currentConfig,
         requests: { ask: () => assert.fail("it leads itself") },
-        metrics: new StoreMetrics(),
+        metrics: new StoreMetrics(noMetrics),
       });
     }
 
