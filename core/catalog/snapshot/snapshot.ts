@@ -478,7 +478,7 @@ function wholeNumber(value: unknown): number {
 
 function corrupt(what: string, cause?: unknown): AgentError {
   return new AgentError("snapshot-corrupt", {
-    message: `Cannot restore the catalog: ${what}. JoinCodeUse another snapshot`,
+    message: `Cannot restore the catalog: ${what}. Use another snapshot`,
     cause,
   });
 }
