@@ -32,7 +32,7 @@ export const rpcMethods: ExtensionPoint<RpcMethod> = {
   },
 };
 
-/** Work that only the leader does. After a restore, `start` and `initialise` are called again. */
+/** Work that only the leader does. After a restore, `start` and `initialize` are called again. */
 export interface LeaderRoutine {
   /** Called when this server has become the leader, and has applied all earlier entries. */
   start?(): void;
@@ -40,14 +40,22 @@ export interface LeaderRoutine {
    * Writes the records that are missing. If it rejects, the leader tries again, and reconciles no
    * members until it has succeeded.
    */
-  initialise?(): Promise<void>;
+  initialize?(): Promise<void>;
   /** Called at the leader after a reload. */
   reconfigure?(): Promise<void>;
   /** Called when this server loses the leadership or stops, even if `start` was not called. */
   stop?(): void;
 }
 
-export const leaderRoutines: ExtensionPoint<LeaderRoutine> = { name: "server.leader-routines" };
+export const leaderRoutines: ExtensionPoint<LeaderRoutine> = {
+  name: "server.leader-routines",
+  check(routine) {
+    const known = ["start", "initialize", "reconfigure", "stop"];
+    for (const [name, value] of Object.entries(routine))
+      if (typeof value === "function" && !known.includes(name))
+        throw new Error(`A leader routine has no method ${name}, only ${known.join(", ")}`);
+  },
+};
 
 /** Something that must be in the catalog before certain queries are answered. */
 export interface QueryPrerequisite {
@@ -67,7 +75,8 @@ export const dialPrerequisites: ExtensionPoint<(timeout: Millis) => Promise<void
 
 /**
  * Answers `rpc.callMember` of another agent. The caller has only proved that it knows the
- * gossip key. Calls have no method name, so the agent does not start with more than one handler.
+ * gossip key. Calls have no method name, so an agent can have only one handler,
+ * and the plugin "repair" is one.
  */
 export const memberCallHandlers: ExtensionPoint<(request: Bytes, callerAddress: string) => Promise<Bytes>> = {
   name: "server.member-calls",

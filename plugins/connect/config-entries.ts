@@ -25,7 +25,7 @@ interface ConfigEntryRoutineOptions extends ReplicationOptions, TableCopyOptions
 
 export function configEntryRoutine(options: ConfigEntryRoutineOptions): LeaderRoutine {
   if (!isPrimary(options.config)) return new Replication(options, "Config entry", (asking) => tableCopy(options, copied, asking));
-  return { initialise: () => bootstrap(options), reconfigure: () => bootstrap(options) };
+  return { initialize: () => bootstrap(options), reconfigure: () => bootstrap(options) };
 }
 
 /** An entry that does not fit the others is logged, because it must not keep a leader from work. */

@@ -22,7 +22,7 @@ import { authorizedStream, callerOf, isBlocked, mayWrite, permissionFor } from "
 import type { ApiContext } from "./context.ts";
 import type { HttpReply, HttpRequest, Route } from "./route.ts";
 import { FetchRequest, fromResponse, toResponse } from "./fetch-request.ts";
-import { acceptsGzip, gzip, gzipRendered } from "./gzip.ts";
+import { compressed } from "./gzip.ts";
 import { HotReads, splitBlocking } from "./hot-reads.ts";
 import { logError, logFinished, redact } from "./log.ts";
 import { headerToken, parseWait } from "./query.ts";
@@ -269,12 +269,7 @@ export class HttpApp {
     const own = rendered === undefined ? [...reply.headers, "Vary", "Accept-Encoding"] : reply.headers;
     const headers = extra.length === 0 ? own : own.concat(extra);
     if (reply.stream !== undefined) return { ...reply, headers };
-    if (reply.body.length === 0 || !acceptsGzip(request.header("accept-encoding")))
-      return { status: reply.status, headers, body: reply.body };
-    const zipped = { status: reply.status, headers: [...headers, "Content-Encoding", "gzip"] };
-    const { compression } = this.#context;
-    const body = rendered === undefined ? gzip(reply.body, compression) : gzipRendered(rendered, compression);
-    return body instanceof Uint8Array ? { ...zipped, body } : body.then((bytes) => ({ ...zipped, body: bytes }));
+    return compressed(reply, headers, request, this.#context.compression);
   }
 }
 
@@ -298,7 +293,11 @@ type ExtraHeaders = Readonly<Record<"api" | "page", readonly string[]>>;
 
 /** Returns the configured `response_headers`, and for the API those that describe the agent. */
 function extraHeaders(config: AgentConfig): ExtraHeaders {
-  const page = Object.entries(config.http.responseHeaders).flat();
+  // Each character of a header is one byte, and Consul sends these values as UTF-8.
+  const page = Object.entries(config.http.responseHeaders).flatMap(([name, value]) => [
+    name,
+    Array.from(utf8(value), (byte) => String.fromCharCode(byte)).join(""),
+  ]);
   const translation = config.translateWanAddrs ? ["X-Consul-Translate-Addresses", "true"] : [];
   const policy = config.acl.isEnabled ? ["X-Consul-Default-Acl-Policy", config.acl.defaultPolicy] : [];
   return { page, api: [...page, ...translation, ...policy] };

@@ -13,7 +13,7 @@
 
 // Routes and middleware.
 export * from "./route.ts";
-export { honoRoute, httpMiddleware } from "./hono.ts";
+export { type HttpMiddleware, honoRoute, httpMiddleware } from "./hono.ts";
 
 // The caller of a request, and what the configuration allows it.
 export { callerOf, isBlocked, mayWrite } from "./access.ts";

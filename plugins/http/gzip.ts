@@ -5,6 +5,7 @@
 import { type ByteTransform, through } from "../../core/codec/byte-transform.ts";
 import type { Compression } from "../../core/ports/compression.ts";
 import { type Bytes, concat } from "../../core/types/bytes.ts";
+import type { HttpReply } from "./route.ts";
 
 /** Compressing so much takes about a millisecond. */
 const inOneTurnBytesMax = 64 * 1024;
@@ -35,8 +36,23 @@ export function acceptsGzip(header: string | undefined): boolean {
   return false;
 }
 
+/** Returns the reply with these headers, and compressed if the client accepts that. */
+export function compressed(
+  { status, body, rendered }: HttpReply & { readonly rendered?: SharedBody | undefined },
+  headers: readonly string[],
+  request: { header(name: string): string | undefined },
+  compression: Compression | undefined,
+): HttpReply | Promise<HttpReply> {
+  // `rendered` stays, because middleware asks for the plain reply and compresses it afterwards.
+  const plain = { status, headers, body, rendered };
+  if (body.length === 0 || !acceptsGzip(request.header("accept-encoding"))) return plain;
+  const zipped = { status, headers: [...headers, "Content-Encoding", "gzip"] };
+  const bytes = rendered === undefined ? gzip(body, compression) : gzipRendered(rendered, compression);
+  return bytes instanceof Uint8Array ? { ...zipped, body: bytes } : bytes.then((body) => ({ ...zipped, body }));
+}
+
 /** The result is a promise if the body is long, or if the runtime has only streams. */
-export function gzip(body: Bytes, compression: Compression | undefined): Bytes | Promise<Bytes> {
+function gzip(body: Bytes, compression: Compression | undefined): Bytes | Promise<Bytes> {
   return (body.length <= inOneTurnBytesMax ? compression?.gzipNow?.(body) : undefined) ?? gzipAsStream(body);
 }
 
@@ -55,14 +71,14 @@ async function* whole(body: Bytes): AsyncGenerator<Bytes> {
  * Compresses a shared body once, and keeps the result with it. Watchers that wake together share
  * the promise of a long one.
  */
-export function gzipRendered(rendered: SharedBody, compression: Compression | undefined): Bytes | Promise<Bytes> {
+function gzipRendered(rendered: SharedBody, compression: Compression | undefined): Bytes | Promise<Bytes> {
   if (rendered.gzip !== undefined) return rendered.gzip;
-  const compressed = gzip(rendered.body, compression);
-  rendered.gzip = compressed;
-  if (compressed instanceof Promise)
-    compressed.then(
+  const result = gzip(rendered.body, compression);
+  rendered.gzip = result;
+  if (result instanceof Promise)
+    result.then(
       (bytes) => (rendered.gzip = bytes),
       () => (rendered.gzip = undefined),
     );
-  return compressed;
+  return result;
 }

@@ -4,11 +4,12 @@ import { escapePath } from "../../core/go/url.ts";
 import type { ExtensionPoint } from "../../core/plugin/plugin.ts";
 import type { DirectRequest } from "../../core/ports/http.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
+import { messageOf } from "../../core/types/errors.ts";
 import type { ApiContext } from "./context.ts";
 import { fromResponse, toResponse } from "./fetch-request.ts";
-import { acceptsGzip, gzip } from "./gzip.ts";
+import { compressed } from "./gzip.ts";
 import { logError } from "./log.ts";
-import { errorReply, textReply } from "./reply.ts";
+import { errorReply, HttpError } from "./reply.ts";
 import { tooLarge } from "./request.ts";
 import type { HttpReply, Route } from "./route.ts";
 import { cleanPath } from "./target.ts";
@@ -18,37 +19,58 @@ const bodyBytesMax = 1 << 20;
 
 /**
  * Makes a route for `httpRoutes` that passes all requests below `path` to a Hono app. The app sees
- * the rest of the path, as with Hono's `mount`. `path` must end in "/".
+ * the rest of the path, as with Hono's `mount`. `path` must end in "/". `needs` holds for all
+ * methods; without it, GET needs agent:read and other methods need agent:write.
  */
 export function honoRoute(
   path: string,
   app: { fetch(request: Request): Response | Promise<Response> },
-  options: Pick<Route, "needs" | "streams"> = {},
+  options: Pick<Route, "needs"> = {},
 ): Route {
   if (!path.endsWith("/")) throw new Error(`The path of a Hono app must end in "/": ${path}`);
   return {
     ...options,
     path,
     methods: [],
+    // Any reply of an app may be endless.
+    streams: () => true,
     handle(request) {
       const rest = `/${request.rest}`;
       // A URL would resolve these segments, and the app would act on another name than was sent.
-      if (cleanPath(rest) !== rest) return textReply(400, 'Bad request: the path has "//", "." or ".."');
-      return app.fetch(toRequest(request, rest, () => request.body(bodyBytesMax)));
+      if (cleanPath(rest) !== rest) throw new HttpError(400, 'Bad request: the path has "//", "." or ".."');
+      const read = () => request.body(bodyBytesMax);
+      return fetchFrom(request, rest, read, (converted) => app.fetch(converted));
     },
   };
 }
 
+export interface HttpMiddleware {
+  /** A pattern of Hono, such as "/v1/kv/*". Default: all paths. */
+  readonly path?: string;
+  readonly handler: MiddlewareHandler;
+}
+
 /**
- * Hono middleware around every request from a socket or from `agent.fetch`, in the order of
- * registration. It runs before the ACLs are checked. `path` is a pattern of Hono, by default "*".
+ * Hono middleware around requests from sockets and from `agent.fetch`, in the order of
+ * registration. It runs before the ACLs are checked.
  */
-export const httpMiddleware: ExtensionPoint<{ readonly path?: string; readonly handler: MiddlewareHandler }> = {
+export const httpMiddleware: ExtensionPoint<HttpMiddleware> = {
   name: "http.middleware",
-  check({ handler }) {
-    if (typeof handler !== "function") throw new Error("HTTP middleware is an object such as { path, handler }");
+  check(middleware) {
+    if (typeof middleware.handler !== "function") throw new Error("HTTP middleware is an object such as { path, handler }");
+    try {
+      matcherOf([middleware])("/"); // Hono compiles its patterns at the first match
+    } catch (cause) {
+      throw new Error(`The path of HTTP middleware is no pattern of Hono: ${middleware.path}: ${messageOf(cause)}`, { cause });
+    }
   },
 };
+
+function matcherOf(middleware: readonly HttpMiddleware[]): (path: string) => boolean {
+  const hono = new Hono();
+  for (const { path = "*", handler } of middleware) hono.use(path, handler);
+  return (path) => hono.router.match("GET", path)[0].length > 0;
+}
 
 interface Api {
   handle(request: DirectRequest): HttpReply | Promise<HttpReply>;
@@ -60,59 +82,68 @@ interface Exchange {
   readonly path: string;
   /** Set once middleware has begun to read the body. */
   body?: Promise<Bytes>;
-  streams?: boolean;
-  /** Hono drops the body of a reply to HEAD, but the client is told its length. */
+  /** The API's reply, and its body as middleware gets it. */
+  inner?: { readonly reply: HttpReply; readonly body: Response["body"] };
+  /** Hono drops the body of a reply to HEAD, but the client is sent its length. */
   response?: Response;
 }
 
-/** Returns `api.handle` inside the middleware. The function never rejects. */
-export function withMiddleware(
-  context: ApiContext,
-  api: Api,
-  middleware: readonly { readonly path?: string; readonly handler: MiddlewareHandler }[],
-): (request: DirectRequest) => Promise<HttpReply> {
+/** Returns `api.handle` inside the middleware. The function never throws or rejects. */
+export function withMiddleware(context: ApiContext, api: Api, middleware: readonly HttpMiddleware[]): Api["handle"] {
   // Middleware must match the path that the API routes by, or another spelling would get past it.
   const hono = new Hono<{ Bindings: Exchange }>({ getPath: (_, options) => options?.env?.path ?? "/" });
+  const failed = (request: DirectRequest, error: unknown): HttpReply => {
+    logError(context, request, error);
+    return errorReply(error);
+  };
   hono.use(async (c, next) => {
     await next();
-    c.env.response = c.res;
+    if (c.finalized) c.env.response = c.res;
   });
   for (const { path = "*", handler } of middleware) hono.use(path, handler);
   hono.all("*", async (c) => {
     const reply = await api.handle(afterMiddleware(c.env, c.req.raw.headers));
-    c.env.streams = reply.stream !== undefined;
-    return toResponse("GET", reply);
+    // Many clients share this body, so it is copied only if middleware reads it.
+    const stream = reply.stream ?? (reply.body.length > 0 ? lazyStream(async () => reply.body) : undefined);
+    const response = toResponse("GET", stream === undefined ? reply : { ...reply, stream });
+    c.env.inner = { reply, body: response.body };
+    return response;
   });
-  hono.onError((error, c) => {
-    if ("getResponse" in error) return error.getResponse();
-    logError(context, c.env.request, error);
-    return toResponse("GET", errorReply(error));
-  });
-  return async (request) => {
-    const exchange: Exchange = { request, path: api.pathOf(request) };
-    try {
-      const read = () => (exchange.body ??= request.body(bodyBytesMax));
-      const response = await hono.fetch(toRequest(request, exchange.path, read), exchange);
-      const reply = await fromResponse(exchange.response ?? response, exchange.streams === true);
-      if (reply.body.length === 0 || !acceptsGzip(request.header("accept-encoding"))) return reply;
-      const body = await gzip(reply.body, context.compression);
-      return { status: reply.status, headers: [...reply.headers, "Content-Encoding", "gzip"], body };
-    } catch (error) {
-      logError(context, request, error);
-      return errorReply(error);
-    }
+  hono.onError((error, c) => ("getResponse" in error ? error.getResponse() : toResponse("GET", failed(c.env.request, error))));
+
+  const run = async (exchange: Exchange): Promise<HttpReply> => {
+    const { request, path } = exchange;
+    const read = () => (exchange.body ??= request.body(bodyBytesMax));
+    const returned = await fetchFrom(request, path, read, (converted) => hono.fetch(converted, exchange));
+    const { inner, response = returned } = exchange;
+    const reply = await fromResponse(response, true);
+    if (inner === undefined || inner.reply.stream !== undefined || response.body !== inner.body) return reply;
+    const headers = reply.headers.map((text, at) => (at % 2 === 0 ? spelledAsIn(inner.reply.headers, text) : text));
+    return compressed({ ...inner.reply, status: reply.status }, headers, request, context.compression);
+  };
+  const matches = matcherOf(middleware);
+  return (request) => {
+    const path = api.pathOf(request);
+    return matches(path) ? run({ request, path }).catch((error: unknown) => failed(request, error)) : api.handle(request);
   };
 }
 
-/** The API sees the headers as middleware has left them, and answers without compression. */
+/** `Headers` turns names into lower case, and scripts look for "X-Consul-Index". */
+function spelledAsIn(headers: readonly string[], name: string): string {
+  return headers.find((text, at) => at % 2 === 0 && text.toLowerCase() === name) ?? name;
+}
+
+/** The API sees the headers as middleware has left them. */
 function afterMiddleware(exchange: Exchange, headers: Headers): DirectRequest {
   const { request } = exchange;
+  const sent = new Headers([...request.headers()]);
   return {
     method: request.method,
     target: request.target,
     from: request.from,
     cancel: request.cancel,
-    header: (name) => (name === "accept-encoding" ? undefined : (headers.get(name) ?? undefined)),
+    // `Headers` joins repeated headers, whereas the API takes the first.
+    header: (name) => (headers.get(name) === sent.get(name) ? request.header(name) : (headers.get(name) ?? undefined)),
     headers: () => headers,
     async body(bytesMax) {
       const body = await (exchange.body ?? request.body(bytesMax));
@@ -122,22 +153,41 @@ function afterMiddleware(exchange: Exchange, headers: Headers): DirectRequest {
   };
 }
 
-/** `read` is called only if the body is used. */
-function toRequest(request: DirectRequest, path: string, read: () => Promise<Bytes>): Request {
+/** Calls `fetch` with a web-standard request. `read` is called only if its body is used. */
+async function fetchFrom(
+  request: DirectRequest,
+  path: string,
+  read: () => Promise<Bytes>,
+  fetch: (request: Request) => Response | Promise<Response>,
+): Promise<Response> {
   const { method, target, cancel } = request;
+  // `Request` would refuse these, or turn them into another method.
+  if (!/^[A-Z]+$/.test(method) || ["CONNECT", "TRACE", "TRACK"].includes(method))
+    throw new HttpError(405, `method ${method} not allowed`);
   const query = target.includes("?") ? target.slice(target.indexOf("?")).replaceAll("#", "%23") : "";
   const host = request.header("host") ?? "";
   const origin = /^[\w.:[\]-]+$/.test(host) && URL.canParse(`http://${host}`) ? `http://${host}` : "http://localhost";
+  // The agent alone compresses replies.
+  const headers = [...request.headers()].filter(([name]) => name !== "accept-encoding");
+  const body = method === "GET" || method === "HEAD" ? null : lazyStream(read);
   const aborter = new AbortController();
-  if (cancel.aborted) aborter.abort();
-  else cancel.addEventListener("abort", () => aborter.abort());
-  const source: UnderlyingDefaultSource<Bytes> = {
+  const abort = (): void => aborter.abort();
+  if (cancel.aborted) abort();
+  cancel.addEventListener("abort", abort);
+  try {
+    const init = { method, headers, body, duplex: "half", signal: aborter.signal };
+    return await fetch(new Request(origin + escapePath(path) + query, init));
+  } finally {
+    cancel.removeEventListener("abort", abort);
+  }
+}
+
+function lazyStream(read: () => Promise<Bytes>): ReadableStream<Uint8Array> {
+  const source: UnderlyingDefaultSource<Uint8Array> = {
     async pull(controller) {
       controller.enqueue(await read());
       controller.close();
     },
   };
-  const body = method === "GET" || method === "HEAD" ? null : new ReadableStream(source, { highWaterMark: 0 });
-  const init = { method, headers: [...request.headers()], body, duplex: "half", signal: aborter.signal };
-  return new Request(origin + escapePath(path) + query, init);
+  return new ReadableStream(source, { highWaterMark: 0 });
 }

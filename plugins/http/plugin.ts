@@ -98,7 +98,7 @@ class HttpService implements Lifecycle {
 
 /** Creates the API without a listener. */
 export function createApp(context: ApiContext, extensions: readonly Route[]): HttpApp {
-  const taken = new Set(extensions.map((route) => route.path));
-  const routes = [...extensions, ...apiRoutes(context).filter((route) => !taken.has(route.path))];
+  // The last route of a path counts, so a user's plugin can replace a route of ours.
+  const routes = [...new Map([...apiRoutes(context), ...extensions].map((route) => [route.path, route])).values()];
   return new HttpApp(context, [...routes, ...missingPluginRoutes(routes)]);
 }

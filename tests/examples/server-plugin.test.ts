@@ -16,7 +16,7 @@ const census: Plugin = {
 
     // Each new leader writes its name.
     extend(leaderRoutines, {
-      async initialise() {
+      async initialize() {
         await server?.store.write({
           kind: "kv",
           op: { op: "set", key: "census/leader", value: utf8(name), flags: 0 },

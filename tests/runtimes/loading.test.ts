@@ -150,7 +150,7 @@ describe("a plugin in the configuration", () => {
 describe("a faulty plugin", () => {
   it("is reported by name, and the agent runs and stops", async () => {
     const plugin = (name: string, setup: string) =>
-      `import { httpRoutes } from "proconsul/http"; export default { name: "${name}", setup({ extend, hooks }) { ${setup} } }`;
+      `import { httpMiddleware, httpRoutes } from "proconsul/http"; import { leaderRoutines } from "proconsul/server"; export default { name: "${name}", setup({ extend, hooks }) { ${setup} } }`;
     const route = 'extend(httpRoutes, { path: "/v1/half", methods: ["GET"], handle: () => new Response("") });';
     const cases: readonly (readonly [string, RegExp])[] = [
       ['throw new Error("early")', /could not be loaded.*0.mjs error=early/],
@@ -164,6 +164,9 @@ describe("a faulty plugin", () => {
       [plugin("f", "return { async stop() { throw 1 } }"), /failed to stop: plugin=f/],
       [plugin("g", 'hooks.onNotify("agentStopping", async () => { throw 1 })'), /failed in agentStopping: plugin=g/],
       [plugin("h", 'hooks.onFilter("registerService", () => {})'), /failed in registerService: plugin=h/],
+      [plugin("i", "extend(leaderRoutines, { start() { throw 1 }, stop() { throw 1 } })"), /leader routine: plugin=i/],
+      [plugin("j", "extend(leaderRoutines, { initialize() { throw 1 } })"), /leader routine: plugin=j/],
+      [plugin("k", 'extend(httpMiddleware, { path: "/:k{(}", handler() {} })'), /failed in setup.*plugin=k .*no pattern/],
     ];
     const files = Object.fromEntries(cases.map(([text], at) => [`${at}.mjs`, text]));
     await using folder = folderWith(files);

@@ -7,6 +7,7 @@ import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { oneLine } from "../../../core/types/one-line.ts";
+import { type LeaderRoutine, leaderRoutines } from "../../../core/plugin/server.ts";
 
 const startTimeMax: Millis = 5000;
 /** A plugin that uses all the time until its deadline needs a moment to say that it is done. */
@@ -40,7 +41,18 @@ export function guarded(plugin: AnyPlugin, config: unknown, report: Report): Any
           (error: unknown) => report(name, problem, error),
         );
       try {
-        const life = setUp(plugin, { ...context, config }, report);
+        // The leader reconciles no members while it waits for a routine.
+        const bounded = (routine: LeaderRoutine): LeaderRoutine => ({
+          start: () => void attempt("failed in a leader routine", startTimeMax, async () => routine.start?.()),
+          initialize: () => attempt("failed in a leader routine", startTimeMax, async () => routine.initialize?.()),
+          reconfigure: () => attempt("failed in a leader routine", startTimeMax, async () => routine.reconfigure?.()),
+          stop: () => void attempt("failed in a leader routine", startTimeMax, async () => routine.stop?.()),
+        });
+        const extend: typeof context.extend = (point, extension) =>
+          point.name === leaderRoutines.name
+            ? context.extend(leaderRoutines, bounded(extension as LeaderRoutine))
+            : context.extend(point, extension);
+        const life = setUp(plugin, { ...context, config, extend }, report);
         return {
           start: () => attempt("failed to start", startTimeMax, async () => life?.start?.()),
           stop: (deadline) => attempt("failed to stop", deadline + stopGrace, async () => life?.stop?.(deadline)),

@@ -95,6 +95,7 @@ export function requiredPermissions(query: Query, demandsKeyList: boolean): Requ
     case "aclResetIndex":
       return forServers;
     default:
+      // A type error here means that a new kind of query needs a case above.
       return { ...connectPermissions(query), lacksRemovals: true };
   }
 }

@@ -236,7 +236,8 @@ export class View implements CatalogView, Visibility {
   #isFiltered(query: Query, resultFilter: ResultFilter): boolean {
     if (this.#caller.accessor === anonymous.accessor || query.kind === "changes") return false;
     const hidesBelow = (prefix: string) => !this.#authorizer.allowsAll("key", "read", prefix);
-    if (query.kind === "kvList" || query.kind === "kvKeys") return hidesBelow(query.prefix);
+    const { prefix } = requiredPermissions(query, false);
+    if (prefix !== undefined) return hidesBelow(prefix);
     if (query.kind === "txnRead" && query.ops.some((op) => this.#hidesGet(op) || (isTreeRead(op) && hidesBelow(op.key))))
       return true;
     return resultFilter.isFiltered || (resultFilter.isEmpty && this.#isAboutHidden(query));

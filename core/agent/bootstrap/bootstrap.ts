@@ -12,12 +12,12 @@
  *
  *   enrol   All of the set must agree. Each then belongs to this attempt, and to no other until
  *           this one is settled.
- *   accept  A majority of the set must accept "found".
+ *   accept  A majority of the set must accept the outcome "found", which means "bootstrap".
  *
  * The initiator then writes the set as the first configuration, and campaigns. The others have no
  * data. They vote for the initiator, and get the configuration with the log.
  *
- * Whether a bootstrap attempt succeeded is one decision of Paxos among its set: "found" or "void".
+ * Whether a bootstrap attempt succeeded is one decision of Paxos among its set. It ends in "found" or in "void" (aborted).
  * The initiator has the first ballot. If it falls silent, another server of the set asks a majority
  * with a higher ballot. If one of them has accepted an outcome, this server completes it, and may
  * write the configuration in the initiator's place. Several may do that, because they all write the
@@ -38,7 +38,7 @@
  * two writes to each server's disk. All servers of the set must answer the first request. If a
  * majority of the set is permanently lost before the cluster exists, nobody can tell whether it was
  * bootstrapped. The others wait, until an operator empties their data directories; Consul needs the
- * same. A version of half the length broke the guarantee in 2 of 4,000 simulated runs.
+ * same.
  *
  *   set.ts        who initiates, and with whom
  *   proposal.ts   asking the set

@@ -124,7 +124,7 @@ export class Leader {
       this.#begin();
       onLeading();
     }
-    await this.#initialise();
+    await this.#initialize();
     if (stage !== this.#stage) return;
     await this.#reconciliation.all();
     if (stage !== this.#stage) return;
@@ -143,16 +143,22 @@ export class Leader {
   async reconfigure(): Promise<void> {
     const { catalog, currentConfig, raft, logger, routines } = this.#options;
     if (!this.#leading) return;
-    for (const routine of routines())
-      await routine
-        .reconfigure?.()
-        .catch((error: unknown) => logger.log("warn", "failed to apply a reload", { error: messageOf(error) }));
+    for (const routine of routines()) await this.#logFailure("reconfigure", () => routine.reconfigure?.());
     if (sameData(catalog.past.retention, currentConfig().retention)) return;
     await raft
       .write(this.#barrier())
       .catch((error: unknown) =>
         logger.log("warn", "failed to write the limits of changes and history", { error: messageOf(error) }),
       );
+  }
+
+  /** Calls `work` at once. A failing routine must not keep the leader from its other work. */
+  async #logFailure(method: string, work: () => void | Promise<void>): Promise<void> {
+    try {
+      await work();
+    } catch (error) {
+      this.#options.logger.log("error", "a leader routine failed", { method, error: messageOf(error) });
+    }
   }
 
   #begin(): void {
@@ -169,7 +175,7 @@ export class Leader {
     const { catalog, sessions, config } = this.#options;
     if (config.snapshotCopy) return;
     sessions.start();
-    for (const routine of this.#options.routines()) routine.start?.();
+    for (const routine of this.#options.routines()) void this.#logFailure("start", () => routine.start?.());
     this.#tombstones.note(catalog.lastIndex);
     this.#reconciliation.start();
   }
@@ -177,9 +183,9 @@ export class Leader {
   /**
    * Writes the records of the features and the settings of autopilot, if the catalog lacks them.
    */
-  async #initialise(): Promise<void> {
+  async #initialize(): Promise<void> {
     const { catalog, raft, currentConfig, routines } = this.#options;
-    for (const routine of routines()) await routine.initialise?.();
+    for (const routine of routines()) await routine.initialize?.();
     if (catalog.autopilot !== undefined) return;
     await raft.write({ kind: "autopilot", settings: currentConfig().autopilot, index: 0 });
   }
@@ -205,7 +211,7 @@ export class Leader {
     this.#reconciliation.stop();
     this.#tombstones.clear();
     sessions.stop();
-    for (const routine of this.#options.routines()) routine.stop?.();
+    for (const routine of this.#options.routines()) void this.#logFailure("stop", () => routine.stop?.());
     autopilot.stop();
     health.stop();
   }
@@ -278,7 +284,7 @@ export class Leader {
   #startAfresh(): void {
     const { logger } = this.#options;
     this.#tendState();
-    this.#initialise().catch((error: unknown) =>
+    this.#initialize().catch((error: unknown) =>
       logger.log("warn", "failed to write the autopilot's settings", { error: messageOf(error) }),
     );
     void this.#reconciliation.all();

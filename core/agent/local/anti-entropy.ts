@@ -3,8 +3,8 @@
  * agent is authoritative for its node.
  *
  *   idle ──change──► push what is out of sync          (at once, several changes in one turn together)
- *   idle ──every 60 s + up to as much again × f──► compare everything, then push
- *   failed ──15 s + up to as much again × f──► compare everything again
+ *   idle ──every 60 s + a random stagger of up to 60 s × f──► compare everything, then push
+ *   failed ──15 s + a random stagger of up to 15 s × f──► compare everything again
  *   a server or a leader appeared ──up to 3 s × (f − 1)──► compare everything
  *
  * f is 1 up to 128 nodes, then ceil(log2 n − 7) + 1, so large clusters sync more slowly (Consul

@@ -2,10 +2,10 @@
  * Forwards to the leader (Consul's `ForwardRPC`): runs a request that only the leader can serve,
  * here or at the leader.
  *
- *   act ──► this server leads?  ──yes──► here()
- *                               ──no───► there(leader)
- *              ▲                            │ failed, and another try does no harm
- *              └── held: until there is a leader, for a moment where one is known, for `rpc_hold_timeout` in all
+ *   request ──► is this server the leader? ──yes──► run it locally
+ *                  ▲                       ──no───► send it to the leader
+ *                  │                                  │ it failed, and a retry is safe
+ *                  └── wait for a leader, for `rpc_hold_timeout` in all
  *
  * Without a leader, a request fails with `No cluster leader` after that time, as in Consul 1.8. A
  * write is only sent again if it was certainly not carried out.

@@ -9,7 +9,7 @@ import type { NodeId } from "../../types/ids.ts";
 import type { Sessions } from "../leader/sessions.ts";
 import type { Members } from "../members/members.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
-import type { QueryCache } from "./query-cache.ts";
+import type { QueryCache } from "./blocking-queries.ts";
 
 export interface GaugesOptions {
   readonly clock: Pick<Clock, "monotonic">;

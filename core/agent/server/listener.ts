@@ -12,7 +12,7 @@ import type { SnapshotApi } from "../../api/archive.ts";
 import { archiveBytesMax } from "../../archive/format.ts";
 import { snapshotServer } from "../../archive/stream.ts";
 import { type AgentConfig, connectionsMax } from "../../config/config.ts";
-import { forwarding } from "../../endpoints/dispatch/forwarding.ts";
+import { forwarding } from "../../endpoints/dispatch/remote-datacenter.ts";
 import type { Peers } from "../../peers/peers.ts";
 import type { ByteStream, Logger, Runtime } from "../../ports/mod.ts";
 import { firstByte } from "../../rpc/first-byte.ts";

@@ -4,7 +4,7 @@
  *
  *   write ──encode──► leader: Raft ───committed──► state machine ──► result to the proposer, watches to the waiters
  *                     follower: asks the leader to do so                     (forward.ts, large-writes.ts)
- *   read  ──fresh enough? (read-barrier.ts)──► query-cache.ts, or one evaluation
+ *   read  ──fresh enough? (read-barrier.ts)──► blocking-queries.ts, or one evaluation
  *   for another datacenter: asks one of its servers (datacenters.ts)
  */
 import { directed } from "../../api/remote-datacenter.ts";
@@ -38,7 +38,7 @@ import { WriteReceiver, WriteSender } from "./large-writes.ts";
 import { forwardedPrefix, LeaderForwarder, mayTryAgain } from "./forward.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
 import type { PeerRequests, ServerRequest } from "./peer-requests.ts";
-import { QueryCache } from "./query-cache.ts";
+import { QueryCache } from "./blocking-queries.ts";
 import { decodeCommand, encodeCommand } from "./raft/fsm.ts";
 import type { StoreMetrics } from "./raft/store-metrics.ts";
 import type { QueryPrerequisite } from "../../plugin/server.ts";

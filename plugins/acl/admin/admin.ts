@@ -69,7 +69,7 @@ export interface AclAdminOptions extends ServerContext {
   readonly clock: Clock;
   readonly crypto: Crypto;
   readonly logger: Logger;
-  readonly routine: { initialise(): Promise<void> };
+  readonly routine: { initialize(): Promise<void> };
   readonly replication: { status(): AclReplication | undefined };
 }
 
@@ -194,7 +194,7 @@ export class AclAdmin implements AclAdminApi {
     const { catalog, files, logger, routine } = this.#options;
     // An unauthenticated caller must not overtake the management token of the configuration at a
     // new leader.
-    await routine.initialise();
+    await routine.initialize();
     const resetIndex = catalog.evaluate<"aclResetIndex">({ kind: "aclResetIndex" }).answer;
     if (resetIndex !== 0) {
       const found = Number.parseInt(text((await files.get(resetFile)) ?? emptyBytes), 10) || 0;

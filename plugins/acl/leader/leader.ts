@@ -39,7 +39,7 @@ export class AclRoutine {
   }
 
   /** Writes the records that are missing. Secondary datacenters get them by replication. */
-  async initialise(): Promise<void> {
+  async initialize(): Promise<void> {
     const options = this.#options;
     const { config, catalog, crypto, raft, logger } = options;
     if (!config.acl.isEnabled || !isPrimary(config)) return;

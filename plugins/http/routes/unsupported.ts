@@ -30,7 +30,10 @@ export function missingPluginRoutes(served: readonly Route[]): readonly Route[] 
   const isServed = (path: string): boolean =>
     served.some((route) => (path.endsWith("/") ? route.path.startsWith(path) : route.path === path));
   return Object.entries(optionalPaths).flatMap(([plugin, paths]) => {
-    const reply = textReply(501, `This endpoint needs the plugin "${plugin}". Import it from "proconsul/plugins"`);
+    const reply = textReply(
+      501,
+      `This endpoint needs the plugin "${plugin}" of "proconsul/plugins", and this agent runs without it`,
+    );
     return paths.filter((path) => !isServed(path)).map((path) => ({ path, methods: [], needs: "open", handle: () => reply }));
   });
 }

@@ -1,5 +1,5 @@
 /** Tests which calls on the server port are passed on to another datacenter. */
-import { forwarding } from "../../../core/endpoints/dispatch/forwarding.ts";
+import { forwarding } from "../../../core/endpoints/dispatch/remote-datacenter.ts";
 import { Fields } from "../../../core/codec/fields.ts";
 import { decode, type Encodable, encode } from "../../../core/codec/msgpack.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";

@@ -6,7 +6,7 @@ import { ClientStore } from "../../../core/agent/client/store.ts";
 import { rpcEndpoints } from "../../../core/endpoints/endpoints.ts";
 import { ServerCalls } from "../../../core/agent/client/calls.ts";
 import { ServerList } from "../../../core/agent/client/server-list.ts";
-import { QueryCache } from "../../../core/agent/server/query-cache.ts";
+import { QueryCache } from "../../../core/agent/server/blocking-queries.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../core/catalog/model/commands.ts";
 import type { AgentConfig } from "../../../core/config/config.ts";

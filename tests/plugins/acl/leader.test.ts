@@ -29,11 +29,11 @@ function leaderIn(datacenter: string, initialManagement = "", catalog = new Cata
 describe("a leader with ACLs", () => {
   it("writes the built-in records once, and a token for each configured secret", async () => {
     const { catalog, routine, secrets } = leaderIn("dc1", "first");
-    await routine.initialise();
-    await routine.initialise();
+    await routine.initialize();
+    await routine.initialize();
     assert.equal(catalog.lastIndex, 4);
-    await leaderIn("dc1", "second", catalog).routine.initialise();
-    await leaderIn("dc2", "secondary", catalog).routine.initialise();
+    await leaderIn("dc1", "second", catalog).routine.initialize();
+    await leaderIn("dc2", "secondary", catalog).routine.initialize();
     assert.deepEqual(secrets(), ["anonymous", "first", "second"]);
   });
 

@@ -12,7 +12,7 @@ import { LocalState } from "../../../core/agent/local/local.ts";
 import { Archives, ArchiveFiles } from "../../../core/archive/archive.ts";
 import { Registrations } from "../../../core/agent/local/registrations.ts";
 import { RoutedArchives } from "../../../core/archive/remote.ts";
-import { QueryCache } from "../../../core/agent/server/query-cache.ts";
+import { QueryCache } from "../../../core/agent/server/blocking-queries.ts";
 import { iterateChanges } from "../../../core/api/changes.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../core/catalog/model/commands.ts";
@@ -155,10 +155,10 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
   const connect = connectRoutes(context, {} as ConnectApi);
   const admin = { perform: () => Promise.reject(new Error("ACLs are off in this test")) };
   const app = createApp(context, [
-    ...extensions,
     ...connect,
     ...aclRoutes({ ...context, admin }),
     ...queryRoutes({ ...context, executor }),
+    ...extensions,
   ]);
   for (const command of founding(config)) apply(command);
   const setLeader = (known: boolean): void => {

@@ -1,5 +1,6 @@
 /** Hono apps and middleware of plugins, over real sockets. */
 import { request } from "node:http";
+import { connect } from "node:net";
 import { after, before } from "node:test";
 import { Hono } from "hono";
 import { bearerAuth } from "hono/bearer-auth";
@@ -9,14 +10,30 @@ import { honoRoute, httpMiddleware, httpRoutes } from "../../../plugins/http/ext
 import { aclConfig, managementSecret } from "../../support/acl.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { compress } from "hono/compress";
+import { cors } from "hono/cors";
+import { streamText } from "hono/streaming";
 
 const bodies: string[] = [];
+let onStreamEnded = (): void => {};
 const plugin: Plugin = {
   name: "hono",
   setup({ extend }) {
-    const app = new Hono().get("/*", (c) => c.text(c.req.path));
+    const app = new Hono()
+      .get("/endless", (c) =>
+        streamText(c, async (stream) => {
+          await stream.write("first");
+          await new Promise<void>((resolve) => stream.onAbort(resolve));
+          onStreamEnded();
+        }),
+      )
+      .get("/*", (c) => c.text(c.req.path));
     extend(httpRoutes, honoRoute("/v1/app/", app));
     extend(httpMiddleware, { path: "/v1/kv/closed/*", handler: bearerAuth({ token: "secret" }) });
+    for (const path of ["/v1/agent/*", "/v1/status/*", "/v1/kv/open"]) extend(httpMiddleware, { path, handler: cors() });
+    extend(httpMiddleware, { path: "/v1/agent/self", handler: compress() });
+    extend(httpMiddleware, { path: "/v1/kv/forgotten", handler: async () => {} });
+    extend(httpRoutes, { path: "/v1/acl/login", methods: ["GET"], handle: () => new Response("replaced") });
     extend(httpMiddleware, { path: "/v1/kv/broken", handler: () => Promise.reject(new Error("broken")) });
     extend(httpMiddleware, {
       path: "/v1/kv/signed-in",
@@ -44,7 +61,10 @@ function statusOf(path: string, method = "GET"): Promise<number | undefined> {
 
 describe("Hono in a plugin", () => {
   before(async () => {
-    agent = await createAgent({ config: aclConfig, plugins: [plugin] });
+    agent = await createAgent({
+      config: { ...aclConfig, http_config: { response_headers: { "X-Site": "東京" } } },
+      plugins: [plugin],
+    });
   });
   after(() => agent.stop());
 
@@ -83,6 +103,30 @@ describe("Hono in a plugin", () => {
 
   it("answers 500 if middleware fails, and goes on", async () => {
     assert.equal(await statusOf("/v1/kv/broken"), 500);
+    assert.equal(await statusOf("/v1/kv/forgotten", "PUT"), 500);
+    assert.equal(await statusOf("/v1/status/leader", "TRACE"), 405);
     assert.equal(await statusOf("/v1/status/leader"), 200);
+  });
+
+  it("keeps the length and the spelling of headers of a reply that middleware has not read", async () => {
+    await fetch(`${agent.url}/v1/kv/open`, { method: "PUT", body: "value", headers: manager });
+    const socket = connect(Number(new URL(agent.url ?? "").port), "127.0.0.1");
+    const token = `X-Consul-Token: ${managementSecret}\r\n`;
+    socket.write(`GET /v1/kv/open?raw HTTP/1.1\r\nHost: localhost\r\n${token}${token}Connection: close\r\n\r\n`);
+    const reply = (await socket.toArray()).join("");
+    for (const line of [/^X-Consul-Index: /m, /^access-control-allow-origin: \*/m, /^Content-Length: 5/m])
+      assert.match(reply, line);
+  });
+
+  it("streams the reply of an app, and ends it when the client leaves", async () => {
+    const ended = new Promise<void>((resolve) => (onStreamEnded = resolve));
+    const socket = connect(Number(new URL(agent.url ?? "").port), "127.0.0.1");
+    socket.write(`GET /v1/app/endless HTTP/1.1\r\nHost: localhost\r\nX-Consul-Token: ${managementSecret}\r\n\r\n`);
+    for await (const chunk of socket) if (String(chunk).includes("first")) break;
+    await ended;
+  });
+
+  it("lets a plugin replace a route of one of our plugins", async () => {
+    assert.equal(await (await agent.fetch("/v1/acl/login", { headers: manager })).text(), "replaced");
   });
 });

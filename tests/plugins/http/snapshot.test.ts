@@ -13,6 +13,7 @@ import { verifySnapshot } from "../../../plugins/cli/commands/snapshot.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { type AgentUnderTest, createAgentUnderTest, settle } from "./agent-under-test.ts";
 import { ask, askDirectly, headerOf } from "./support.ts";
+import { compression } from "../../../adapters/node-api/compression.ts";
 
 const target = "/v1/snapshot";
 /**
@@ -105,7 +106,8 @@ describe("GET /v1/snapshot", () => {
 });
 
 describe("the check of `snapshot save` and `snapshot inspect`", () => {
-  const verify = (file: Bytes) => verifySnapshot({ crypto: createCrypto() } as CliContext, file);
+  const verify = (file: Bytes) =>
+    verifySnapshot({ crypto: createCrypto(), compression } as CliContext, file);
 
   it("refuses what the restore refuses, and both name the row", async () => {
     const agent = await createAgentUnderTest();

@@ -2,7 +2,7 @@
  * The Raft state machine (Consul's FSM). It applies committed commands to the catalog in the order
  * of the log, and reports them to listeners.
  *
- *   raft-node.ts ──entries──► pieces of large commands joined ──► catalog ──► results, for the proposers
+ *   raft-node.ts ──entries──► chunks of large commands joined ──► catalog ──► results, for the proposers
  *                                                                ├──► listeners: the leader routines
  *                                                                └──► watches, after the last entry
  *

@@ -8,7 +8,7 @@ import { hashSecret } from "../../../../core/acl/secrets.ts";
 import { roleAcl } from "../../../../core/agent/acl/acl.ts";
 import { CatalogResolver } from "../../../../core/agent/acl/catalog-resolver.ts";
 import { AclStore } from "../../../../core/agent/acl/store.ts";
-import { QueryCache } from "../../../../core/agent/server/query-cache.ts";
+import { QueryCache } from "../../../../core/agent/server/blocking-queries.ts";
 import { ServerStore, type ServerStoreOptions } from "../../../../core/agent/server/store.ts";
 import { StoreMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
 import { readKey } from "../../../../core/api/read-key.ts";

@@ -1,5 +1,5 @@
 /** Reads with long answers: they are made in turns, shared, and waited for like all others. */
-import { QueryCache } from "../../../../core/agent/server/query-cache.ts";
+import { QueryCache } from "../../../../core/agent/server/blocking-queries.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { Blocking, SharedRead } from "../../../../core/api/store.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";

@@ -3,7 +3,7 @@
  * when it gives up.
  */
 import { ServerStore, type ServerStoreOptions } from "../../../../core/agent/server/store.ts";
-import { QueryCache } from "../../../../core/agent/server/query-cache.ts";
+import { QueryCache } from "../../../../core/agent/server/blocking-queries.ts";
 import { decodeRequest, encodeRequest, type ServerRequest } from "../../../../core/agent/server/peer-requests.ts";
 import { StoreMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
