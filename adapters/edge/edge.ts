@@ -1,5 +1,5 @@
 /**
- * `proconsul/edge`: Consul as a Durable Object. docs/edge.md explains how to deploy it.
+ * `proconsul/edge`: Consul as a Durable Object. docs/guides/edge.md explains how to deploy it.
  *
  *   request ─► /rendezvous/… ─► the rendezvous server, which has tokens of its own
  *          └─► the token ─► on-demand-agent.ts ─► the agent ─► sql-cells.ts    its log, snapshots and files

@@ -1,6 +1,6 @@
 /**
  * `proconsul/client` on Node, Bun and Deno: the portable client, and the mesh without a proxy.
- * docs/connect.md is its guide.
+ * docs/guides/connect.md is its guide.
  *
  * ```
  * connect.ts ─► join.ts ─► core/connect/mesh ─► the runtime's ports

@@ -1,5 +1,5 @@
 /**
- * `proconsul/server`: for plugins that add RPC methods or leader routines (docs/plugins.md).
+ * `proconsul/server`: for plugins that add RPC methods or leader routines (docs/guides/plugins.md).
  *
  * This interface is unstable. It shows the server's own types, so any release may change it.
  */

@@ -56,7 +56,7 @@ export interface AgentApi {
   readonly autopilot: AutopilotApi;
   /**
    * Yields the changes of the catalog, each once and in order, until the agent stops. A reader that
-   * falls too far behind gets a `reset`, the state, and `ready` (docs/changes.md). Throws
+   * falls too far behind gets a `reset`, the state, and `ready` (docs/guides/changes.md). Throws
    * `bad-request` for a wrong option. The first `next` rejects as a read of the store does; after
    * that, the iterator waits through failovers.
    */

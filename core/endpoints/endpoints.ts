@@ -91,7 +91,7 @@ function unsupported(method: string, instead: string): NamedHandler {
   return [method, refusing(`${method} is not supported by this server: ${instead}`)];
 }
 
-/** Consul's methods that this server refuses. docs/differences.md gives the reasons. */
+/** Consul's methods that this server refuses. docs/reference/differences.md gives the reasons. */
 export const unsupportedHandlers: readonly NamedHandler[] = [
   unsupported("AutoConfig.InitialConfiguration", "use auto_encrypt or a join code"),
   ...["Apply", "Get", "List", "ListMeshGateways"].map((name) =>

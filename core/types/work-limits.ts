@@ -128,7 +128,9 @@ export const rowsPerEntryMax = 100;
 export const listedTreesMax: TreeLimits = { rows: 1000, bytes: 2 * 1024 * 1024 };
 /** Old changes, and old versions, that one entry forgets after their limit was lowered. */
 export const forgottenPerEntryMax = 10_000;
-/** The agent's cache keeps so many watched answers, and as many fetched ones (docs/cache.md). */
+/**
+ * The agent's cache keeps so many watched answers, and as many fetched ones (docs/guides/cache.md).
+ */
 export const cacheEntriesMax = 2048;
 export const cacheBytesMax = 64 * 1024 * 1024;
 /** A watched question with its secret. A server holds it for days after its caller has left. */

@@ -1,6 +1,6 @@
 /**
- * Finds other agents for entries of `retry_join` that name a provider. docs/auto-join.md has the
- * user's side, and core/agent/members/discovery.ts decides when a provider is asked.
+ * Finds other agents for entries of `retry_join` that name a provider. docs/guides/auto-join.md has
+ * the user's side, and core/agent/members/discovery.ts decides when a provider is asked.
  *
  *   extension.ts   the interface of a provider
  *   source.ts      asks a provider, and bounds its time and its answer

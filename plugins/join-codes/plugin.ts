@@ -1,5 +1,5 @@
 /**
- * Join codes (docs/join-codes.md): a server issues them, and a new agent enrolls with one.
+ * Join codes (docs/guides/join-codes.md): a server issues them, and a new agent enrolls with one.
  *
  *   /v1/operator/invites ──────────────► wire.ts ──► issuer.ts ──► the catalog, client-tokens.ts
  *   a new agent: enroll.ts ──► redeem.ts ───┘

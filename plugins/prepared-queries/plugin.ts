@@ -1,6 +1,7 @@
 /**
- * Prepared queries (docs/prepared-queries.md). The catalog keeps them and selects their instances.
- * This plugin adds /v1/query, and the execution, which needs chance and other datacenters.
+ * Prepared queries (docs/guides/prepared-queries.md). The catalog keeps them and selects their
+ * instances. This plugin adds /v1/query, and the execution, which needs chance and other
+ * datacenters.
  *
  *   routes.ts, DNS ──► on a server: executor.ts ◄── wire.ts ◄── client agents, other datacenters
  */

@@ -17,7 +17,7 @@ const usage = `usage: scripts/executable [bun|node|deno|all] [--target TARGET ..
 
 Builds \`consul\` as a single executable, unless that is up to date, and prints its path:
 .build/executables/RUNTIME-TARGET/consul. The default runtime is the one that scripts/consul uses,
-or Bun for another machine. "all" means Bun and Node. See docs/executables.md.
+or Bun for another machine. "all" means Bun and Node. See docs/guides/executables.md.
 
 targets: ${targets.join(", ")}, all`;
 

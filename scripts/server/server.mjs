@@ -70,7 +70,7 @@ function layOut({ executable, pages, licences }, { top, usr, prefix, zshFolder }
   write(`${usr}/share/zsh/${zshFolder}/_consul`, source("completion/zsh"));
   write(`${usr}/share/fish/vendor_completions.d/consul.fish`, source("completion/fish"));
   for (const [name, page] of pages) write(`${usr}/share/man/man1/${name}.1.gz`, gzipSync(page, { level: 9 }));
-  for (const name of readdirSync("docs").filter((file) => file.endsWith(".md")))
+  for (const name of readdirSync("docs", { recursive: true }).filter((file) => file.endsWith(".md")))
     write(`${usr}/share/doc/proconsul/${name}`, readFileSync(`docs/${name}`));
   write(`${usr}/share/doc/proconsul/copyright`, `${readFileSync("LICENSE", "utf8")}\n${licences}`);
 }

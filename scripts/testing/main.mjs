@@ -26,7 +26,7 @@ const usage = `usage: scripts/test [--all | --long] [--watch] [--list] [FILTER..
   FILTER       chooses the files below tests/ whose path contains it, such as catalog/kv; without
                --all or --long, they may be of any tier
 
-CONSUL_RUNTIME=node|bun|deno chooses the runtime. docs/testing.md has the details.`;
+CONSUL_RUNTIME=node|bun|deno chooses the runtime. docs/internals/testing.md has the details.`;
 
 const outdir = join(root, ".build", `tests-${process.pid}`);
 let isInterrupted = false;

@@ -1,4 +1,5 @@
-// Decides which tests each tier runs, and on which runtimes. docs/testing.md explains the tiers.
+// Decides which tests each tier runs, and on which runtimes. docs/internals/testing.md explains the
+// tiers.
 import { gates } from "../gates/gates.mjs";
 import { runtimeNames } from "../setup/runtimes.mjs";
 

@@ -91,7 +91,8 @@ for (const defaultPolicy of ["deny", "allow"] as const) {
           asked.filter((permission, row) => {
             const { resource, action, name = "" } = permission;
             const { isAllowed, rule } = authorizer.decide(permission);
-            // Consul lets another spelling of a protected name pass (docs/differences.md).
+            // Consul lets another spelling of a protected name pass
+            // (docs/reference/differences.md).
             const isRespelled = action === "write" && /node|service/.test(resource) && !name.startsWith(rule?.name ?? "");
             return isAllowed !== (theirs[row].Allow && !isRespelled);
           }),

@@ -50,7 +50,10 @@ async function runWithAgent(tests: string, name: string, agent: string): Promise
   }
 }
 
-/** The only step that fails with our agent, for the words of an alert (docs/differences.md). */
+/**
+ * The only step that fails with our agent, for the words of an alert
+ * (docs/reference/differences.md).
+ */
 function checkKnownFailure(output: string): void {
   assert.deepEqual(output.match(/(?<=--- FAIL: \w+\/)\S+/g), ["client_without_cert,_validation"], output);
   assert.match(output, /remote error: tls: certificate required/);

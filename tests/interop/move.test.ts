@@ -1,6 +1,7 @@
 /**
- * A cluster of real Consul agents moves to this program (docs/moving.md). First its clients move,
- * one at a time, while their services stay resolvable. Then its server moves, through a snapshot.
+ * A cluster of real Consul agents moves to this program (docs/guides/moving.md). First its clients
+ * move, one at a time, while their services stay resolvable. Then its server moves, through a
+ * snapshot.
  */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -53,7 +53,7 @@ describe("the rendezvous server in a Durable Object", () => {
   });
 
   it("lets two agents meet, as the documentation lists it", async (test) => {
-    const listing = /\/\/ worker\.js\n(.*?)```/s.exec(readFileSync(join(root, "docs/rendezvous.md"), "utf8"))?.[1];
+    const listing = /\/\/ worker\.js\n(.*?)```/s.exec(readFileSync(join(root, "docs/guides/rendezvous.md"), "utf8"))?.[1];
     const host = await startWorkerd(folderWith(listing ?? assert.fail("no listing")));
     test.after(host.kill);
     const env = { CONSUL_RENDEZVOUS_ADMIN_TOKEN: suiteOptions.adminToken };

@@ -1,4 +1,7 @@
-/** An operator locks a cluster down as docs/acl.md tells, and then loses its primary datacenter. */
+/**
+ * An operator locks a cluster down as docs/guides/acl.md tells, and then loses its primary
+ * datacenter.
+ */
 import { generateKeyPairSync, randomUUID, sign } from "node:crypto";
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** docs/changes.md, typed into a terminal. */
+/** docs/guides/changes.md, typed into a terminal. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";

@@ -1,10 +1,10 @@
-/** Types the examples of docs/config-entries.md. */
+/** Types the examples of docs/guides/config-entries.md. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
 import { RunningAgent, root, temporaryFolder } from "../support/program.ts";
 
-const guide = readFileSync(join(root, "docs/config-entries.md"), "utf8");
+const guide = readFileSync(join(root, "docs/guides/config-entries.md"), "utf8");
 const [entry = "", bootstrap = ""] = [...guide.matchAll(/```hcl\n(.*?)```/gs)].map((match) => match[1]);
 
 describe("the guide to config entries", () => {

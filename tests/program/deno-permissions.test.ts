@@ -1,4 +1,4 @@
-/** Runs each use in docs/deno.md with exactly the flags that the page gives for it. */
+/** Runs each use in docs/guides/deno.md with exactly the flags that the page gives for it. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after } from "node:test";
@@ -9,7 +9,7 @@ import { type Finished, RunningAgent, root, run, temporaryFolder, runtimeProgram
 const deno = runtimeProgram("deno");
 
 const skipOutsideLinux = process.platform !== "linux" && "only Linux has this feature";
-const page = readFileSync(join(root, "docs/deno.md"), "utf8");
+const page = readFileSync(join(root, "docs/guides/deno.md"), "utf8");
 const program = join(root, "dist/consul-deno.mjs");
 const denoRun = ["run", "--no-prompt", "--no-config", "--no-lock"];
 const env = { NO_COLOR: "1", DENO_NO_UPDATE_CHECK: "1" };
@@ -18,7 +18,7 @@ const env = { NO_COLOR: "1", DENO_NO_UPDATE_CHECK: "1" };
 function flagsFor(use: string, directory = ""): string[] {
   const row = page.split("\n").find((line) => line.startsWith(`| ${use}`));
   const flags = /\| `(--allow[^`]*)` \|/.exec(row ?? "")?.[1];
-  assert.ok(flags !== undefined, `docs/deno.md has no flags for ${use}`);
+  assert.ok(flags !== undefined, `docs/guides/deno.md has no flags for ${use}`);
   return flags.replaceAll("DIR", directory).split(" ");
 }
 
@@ -63,7 +63,7 @@ const writesKey = (options: object): string => `
   console.log((await (await agent.fetch("/v1/kv/a", { method: "PUT", body: "1" })).text()).trim());
   await agent.stop();`;
 
-describe("with the permissions of docs/deno.md, the library", () => {
+describe("with the permissions of docs/guides/deno.md, the library", () => {
   it("runs an agent without sockets, which needs none if it has a name", async () => {
     assertPrints(await runModule(flagsFor('`createAgent` with `listen: "none"`'), writesKey({ listen: "none" })), "true");
     assertPrints(await runModule([], writesKey({ listen: "none", config: { node_name: "a" } })), "true");
@@ -100,7 +100,7 @@ describe("with the permissions of docs/deno.md, the library", () => {
   });
 });
 
-describe("with the permissions of docs/deno.md, the command", () => {
+describe("with the permissions of docs/guides/deno.md, the command", () => {
   it("runs a dev agent that serves its web UI, short commands and the client", async () => {
     const agent = await startAgent(flagsFor("`consul agent -dev`"), ["-dev"]);
     const address = `127.0.0.1:${agent.ports.http}`;

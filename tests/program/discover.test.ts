@@ -1,4 +1,4 @@
-/** docs/auto-join.md, typed into a terminal. */
+/** docs/guides/auto-join.md, typed into a terminal. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { formatCode, secretBytes } from "../../core/acl/join-code.ts";

@@ -31,7 +31,7 @@ function examples(document: string): readonly string[] {
   return [...readFileSync(join(root, document), "utf8").matchAll(/```ts\n(.*?)```/gs)].map(([, code]) => code as string);
 }
 
-const embedding = examples("docs/embedding.md");
+const embedding = examples("docs/guides/embedding.md");
 
 describe("the npm package", () => {
   const app = mkdtempSync(join(tmpdir(), "package-"));
@@ -110,14 +110,14 @@ for (const agent of [client, server, first]) await agent.stop();`;
   });
 
   it("has the types for the guide's plugin in TypeScript, and loads it", async () => {
-    writeFileSync(join(app, "racks.ts"), examples("docs/plugins.md")[0] as string, { mode: 0o644 });
+    writeFileSync(join(app, "racks.ts"), examples("docs/guides/plugins.md")[0] as string, { mode: 0o644 });
     compile("racks.ts", ...nodeTypes);
     const { stdout, stderr } = await start(program, "node_modules/.bin/consul", "discover", "-plugin=racks.ts", "racks");
     assert.match(stdout, /The rack to join/, stderr);
   });
 
   it("runs an application's own test of the simulator's page", async () => {
-    const [example] = examples("docs/simulator.md");
+    const [example] = examples("docs/internals/simulator.md");
     writeFileSync(join(app, "lock.test.mjs"), example as string);
     const { code, stdout, stderr } = await start(test, "./lock.test.mjs");
     assert.equal(code, 0, stdout + stderr);
@@ -168,7 +168,7 @@ await simulate({}).catch(() => {});
   });
 
   for (const [place, guide] of Object.entries({
-    "its guide": examples("docs/client.md").join("\n"),
+    "its guide": examples("docs/guides/client.md").join("\n"),
     "the embedding guide": embedding.find((code) => code.includes("createClient")) as string,
   }))
     it(`runs the client's listings in ${place}, which print what their comments say`, async () => {
@@ -184,7 +184,7 @@ await simulate({}).catch(() => {});
     });
 
   it("runs the two programs of the guide to Connect, which obey an intention and end by themselves", async () => {
-    const [serving, calling] = examples("docs/connect.md");
+    const [serving, calling] = examples("docs/guides/connect.md");
     writeFileSync(join(app, "serving.mjs"), serving as string);
     writeFileSync(join(app, "calling.mjs"), calling as string);
     const mesh = await startMesh();

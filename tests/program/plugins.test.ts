@@ -7,7 +7,7 @@ import { consulPath, root, run, RunningAgent, runtimeProgram, temporaryFolder } 
 
 const runtime = process.env["CONSUL_RUNTIME"] ?? "node";
 const binary = runtimeProgram(runtime);
-const guide = readFileSync(join(root, "docs/plugins.md"), "utf8");
+const guide = readFileSync(join(root, "docs/guides/plugins.md"), "utf8");
 
 /** Returns a folder with these files, and a shell in it that knows `consul`. */
 function folderWith(files: Readonly<Record<string, string>>) {

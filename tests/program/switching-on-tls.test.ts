@@ -1,4 +1,4 @@
-/** The steps of docs/tls.md, in a cluster that serves writes all the while. */
+/** The steps of docs/guides/tls.md, in a cluster that serves writes all the while. */
 import { readFileSync, writeFileSync } from "node:fs";
 import https from "node:https";
 import { type AddressInfo, connect } from "node:net";

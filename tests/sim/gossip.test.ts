@@ -1,4 +1,4 @@
-/** The gossip protocol in large pools gives the results of docs/gossip-simulation.md. */
+/** The gossip protocol in large pools gives the results of docs/internals/gossip-simulation.md. */
 import { gossipMain } from "../../adapters/sim/gossip/command.ts";
 import {
   failing,

@@ -16,7 +16,7 @@ import { bundleForWeb } from "./web/bundle.ts";
 const suite = await bundleForWeb("tests/adapters/client/suite.ts");
 const read = (file: string): string => readFileSync(join(root, file), "utf8");
 
-/** The date is the earliest that docs/client.md allows. */
+/** The date is the earliest that docs/guides/client.md allows. */
 const config = `using Workerd = import "/workerd/workerd.capnp";
 const config :Workerd.Config = (services = [
   (name = "internet", network = (allow = ["local"])),
@@ -53,7 +53,7 @@ describe("proconsul/client in Chromium", needsChromium, () => {
     it(name, () => page.evaluate<void>(`${imported(suite)}.then(({ runCase }) => runCase("${name}", location.origin))`));
 
   it("watches an agent of another origin that has the guide's configuration", async () => {
-    const listing = /```json\n(.*?)```/s.exec(read("docs/client.md"))![1]!;
+    const listing = /```json\n(.*?)```/s.exec(read("docs/guides/client.md"))![1]!;
     await using other = await createAgent({ config: JSON.parse(listing.replace("https://app.example.com", agent.url!)) });
     const client = `createClient({ address: "${other.url}", timeout: ${waitLimit}, onError(error) { throw error; } })`;
     const first = `${imported(read("dist/client.mjs"))}.then(({ createClient }) => ${client}.kv.watchList("").next())`;

@@ -1,6 +1,6 @@
 /**
- * The life of a server, as docs/operating.md tells it, with the real dpkg and systemd. Each test
- * goes on where the one before it has ended.
+ * The life of a server, as docs/guides/operating.md tells it, with the real dpkg and systemd. Each
+ * test goes on where the one before it has ended.
  */
 import { statSync } from "node:fs";
 import { join } from "node:path";

@@ -1,5 +1,6 @@
 /**
- * Loads the plugins that the configuration and `-plugin` name. docs/plugins.md has the user's side.
+ * Loads the plugins that the configuration and `-plugin` name. docs/guides/plugins.md has the
+ * user's side.
  *
  *   modules.ts    finds a module and imports it; compiler.ts does so for TypeScript and packages
  *   trust.ts      refuses a file that another user could have written or chosen

@@ -9,7 +9,7 @@ import { runGossipSeed } from "./swarm.ts";
 import { fullSize, render, smallSize, tables } from "./tables.ts";
 import { Violation } from "../checkers/violation.ts";
 
-const usage = `usage: simulate --gossip [--seed S] [--small]              the tables of docs/gossip-simulation.md
+const usage = `usage: simulate --gossip [--seed S] [--small]              the tables of docs/internals/gossip-simulation.md
        simulate --gossip --seeds N [--from SEED]           small pools under all faults, until one breaks a rule
        simulate --gossip --members N [--layer swim|serf]   one large pool: a new member, an event, crashes at once`;
 

@@ -6,7 +6,8 @@
  *                                                └─► tables/kv-history.ts
  *
  * Both are replicated state, and so are their limits. So every server gives a change the same ID,
- * and a reader can go on at any server, also after a restart. docs/changes.md has the user's side.
+ * and a reader can go on at any server, also after a restart. docs/guides/changes.md has the user's
+ * side.
  *
  * Invariants
  * - A reader gets every change after its cursor once and in order, or else a `reset`.

@@ -1,5 +1,5 @@
 /**
- * Settings for features that are left out. docs/differences.md has the reasons.
+ * Settings for features that are left out. docs/reference/differences.md has the reasons.
  *
  *   the feature only adds something      the agent starts, with a warning that names the key and says what is missing
  *   its silence would be unsafe          the agent does not start, and says how to start it without the feature

@@ -1,4 +1,4 @@
-/** The bounds of a rendezvous server. docs/rendezvous.md explains each. */
+/** The bounds of a rendezvous server. docs/guides/rendezvous.md explains each. */
 import { parseUnmappedIp } from "../../../core/go/ip.ts";
 import { BoundedMap } from "../../../core/types/bounded-map.ts";
 import { RateLimit } from "../../../core/time/rate-limit.ts";

@@ -1,4 +1,4 @@
-/** Consul's endpoints that this agent refuses. docs/differences.md gives the reasons. */
+/** Consul's endpoints that this agent refuses. docs/reference/differences.md gives the reasons. */
 import { AgentError } from "../../../core/types/errors.ts";
 import type { Route } from "../route.ts";
 import { textReply } from "../reply.ts";

@@ -4,13 +4,13 @@ import { join } from "node:path";
 import { configKeys } from "../../../core/config/schema/keys.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
-const document = readFileSync(join(process.env["TEST_ROOT"] as string, "docs/differences.md"), "utf8");
+const document = readFileSync(join(process.env["TEST_ROOT"] as string, "docs/reference/differences.md"), "utf8");
 const section = document.split("\n## ").find((text) => text.startsWith("Keys without effect")) ?? "";
 const patterns = [...section.matchAll(/^\| `(.*?)` \|/gm)]
   .flatMap(([, cell = ""]) => cell.split("`, `"))
   .map((glob) => new RegExp(`^${glob.replaceAll(".", "\\.").replaceAll("*", ".*")}$`));
 
-describe("the list of keys without effect in docs/differences.md", () => {
+describe("the list of keys without effect in docs/reference/differences.md", () => {
   it("has exactly the keys that are idle or left out", () => {
     const wrong = configKeys.filter(
       ({ key, status }) => patterns.some((pattern) => pattern.test(key)) !== (status === "idle" || status === "unsupported"),

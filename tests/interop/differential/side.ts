@@ -27,7 +27,7 @@ const openMax = 2000;
  */
 export const secondSync = /(?:(?:failed to sync remote state|Node info in sync)[\s\S]*){2}/;
 
-/** Only Proconsul has this tag and this row of its statistics (docs/differences.md). */
+/** Only Proconsul has this tag and this row of its statistics (docs/reference/differences.md). */
 const ownRelease = /(?:\n *)?"proconsul": ?"[^"]*",|proconsul=[^,]*,|\tproconsul(?: = .*)?\n/g;
 
 export class Side {
@@ -132,7 +132,7 @@ export class Side {
         const env = { CONSUL_HTTP_ADDR: `127.0.0.1:${this.agent.ports.http}`, ...step.env };
         const words = act.words.map((word) => this.#fill(word));
         const { code, stdout, stderr } = await run(this.#consul, words, { stdin: step.stdin, env, cwd: this.#folder });
-        // Only Proconsul adds this line (docs/differences.md). The rest must be equal.
+        // Only Proconsul adds this line (docs/reference/differences.md). The rest must be equal.
         const errors = stderr.replace(noAgentAdvice, "");
         return writeCommand(step, code, stdout, errors).replaceAll(this.#folder, "<folder>");
       }

@@ -106,8 +106,7 @@ describe("GET /v1/snapshot", () => {
 });
 
 describe("the check of `snapshot save` and `snapshot inspect`", () => {
-  const verify = (file: Bytes) =>
-    verifySnapshot({ crypto: createCrypto(), compression } as CliContext, file);
+  const verify = (file: Bytes) => verifySnapshot({ crypto: createCrypto(), compression } as CliContext, file);
 
   it("refuses what the restore refuses, and both name the row", async () => {
     const agent = await createAgentUnderTest();

@@ -125,7 +125,7 @@ describe("other Workers", () => {
   });
 
   it("a subclass adds a route, as the documentation lists it", async (test) => {
-    const listing = /```js\n(.*?)```/s.exec(readFileSync(join(root, "docs/edge.md"), "utf8"))?.[1];
+    const listing = /```js\n(.*?)```/s.exec(readFileSync(join(root, "docs/guides/edge.md"), "utf8"))?.[1];
     const edge = await deploy(test, await bundleWorker(`${listing}export { default } from "./worker.js";`));
     assert.deepEqual(await edge.get("/v1/hello"), { from: "edge" });
   });

@@ -11,7 +11,7 @@ describe("a log of the original Consul", () => {
     const { files } = memoryStorage();
     await refuseForeignLog(files, untouched);
     await files.put("raft/raft.db", utf8("bolt"));
-    await assert.rejects(refuseForeignLog(files, untouched), { code: "config-invalid", message: /docs\/moving\.md$/ });
+    await assert.rejects(refuseForeignLog(files, untouched), { code: "config-invalid", message: /docs\/guides\/moving\.md$/ });
     await refuseForeignLog(files, { ...untouched, hardState: { term: 1, votedFor: undefined } });
   });
 });
