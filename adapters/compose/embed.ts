@@ -42,7 +42,7 @@ import type { Network } from "../../core/agent/network.ts";
  * and the agent goes on looking for them.
  */
 const othersMax: Millis = 10_000;
-/** The pause between two tries to reach the catalog. */
+/** The delay between two tries to reach the catalog. */
 const othersPause: Millis = 50;
 
 export interface CreateAgentOptions {
@@ -263,7 +263,7 @@ async function historyOf(store: StoreApi, key: string, where: Where = {}): Retur
 }
 
 /**
- * The other agents that an agent depends on: none, those that it joins, or servers that found a
+ * The other agents that an agent depends on: none, those that it joins, or servers that bootstrap a
  * cluster together with it.
  */
 type Others = "none" | "joined" | "expected";

@@ -4,15 +4,15 @@ import type { Logger } from "../../core/ports/telemetry.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 
-/** Signs of life within the watchdog's time, so that one may be lost and the next be late. */
+/** Keep-alive pings within the watchdog's time, so that one may be lost and the next be late. */
 const signsPerPeriod = 3;
 
 type ManagedHost = Pick<Host, "notifyServiceManager" | "env" | "pid">;
 
 /**
  * Reports the state of the agent to systemd, for units with `Type=notify`. Such a unit has started
- * when the agent runs and has joined the others that its configuration names. Signs of life for
- * `WatchdogSec=` show only that the thread turns: a restart would not mend a missing leader.
+ * when the agent runs and has joined the others that its configuration names. Keep-alive pings for
+ * `WatchdogSec=` show only that the thread turns: a restart would not fix a missing leader.
  */
 export class ServiceStates {
   readonly #host: ManagedHost;
@@ -30,7 +30,7 @@ export class ServiceStates {
     return (this.#host.env["NOTIFY_SOCKET"] ?? "") !== "";
   }
 
-  /** Sends signs of life until the process ends, if a watchdog waits for them. */
+  /** Sends keep-alive pings until the process ends, if a watchdog waits for them. */
   feedWatchdog(clock: Pick<Clock, "after">): void {
     const period = watchdogPeriod(this.#host);
     if (period === undefined) return;

@@ -12,7 +12,7 @@
  * container another process may have the same id. So the file also has the time at which the
  * process started, where the system reports it (Linux). Ids from another PID namespace mean nothing
  * here. That is the case for another container, and for this one before it was restarted. Then the
- * beacon decides (liveness-socket.ts). It also decides where Deno's permissions hide other
+ * liveness socket decides (liveness-socket.ts). It also decides where Deno's permissions hide other
  * processes.
  *
  * If a directory is shared over a network, a living process on another machine cannot be
@@ -209,7 +209,7 @@ async function isAlive(holder: string, path: string): Promise<boolean> {
   const [pid, start, itsNamespace, beacon = ""] = holder.split(" ");
   const number = Number(pid);
   if (!Number.isSafeInteger(number) || number <= 0) return false; // its writer was interrupted and never held the lock
-  // The beacon comes first, because one of the two processes may not know its namespace.
+  // The liveness socket comes first, because one of the two processes may not know its namespace.
   if (await isLit(dirname(path), beacon)) return true;
   const ours = namespace();
   if (itsNamespace !== undefined && itsNamespace !== "-" && ours !== undefined && itsNamespace !== ours) return false;

@@ -3,8 +3,8 @@
  * containers that share a volume, where process ids mean nothing. It is a Unix socket in the shared
  * directory, at which the owner listens. The system closes it when the process ends.
  *
- * There is no beacon where a socket cannot be created: on file systems without sockets, if the path
- * would be too long, and on Deno without --allow-net.
+ * There is no liveness socket where a socket cannot be created: on file systems without sockets, if
+ * the path would be too long, and on Deno without --allow-net.
  */
 import { randomBytes } from "node:crypto";
 import { connect, createServer } from "node:net";
@@ -22,7 +22,7 @@ export interface LivenessSocket {
   close(): Promise<void>;
 }
 
-/** Creates a beacon. Never rejects. */
+/** Creates a liveness socket. Never rejects. */
 export async function openLivenessSocket(directory: string, fileSystem: FileSystem): Promise<LivenessSocket> {
   const name = `proconsul.${randomBytes(8).toString("hex")}.alive`;
   const path = join(directory, name);
@@ -44,17 +44,17 @@ export async function openLivenessSocket(directory: string, fileSystem: FileSyst
   };
 }
 
-/** True for the name of a beacon, which is not one of the agent's files. */
+/** True for the name of a liveness socket, which is not one of the agent's files. */
 export function isBeaconName(name: string): boolean {
   return namePattern.test(name);
 }
 
-/** True if the name is a beacon's, and this process may connect to it. */
+/** True if the name is a liveness socket's, and this process may connect to it. */
 export function canSee(name: string): boolean {
   return namePattern.test(name) && isGranted({ name: "net" });
 }
 
-/** Tells whether the owner of a beacon is alive. Never rejects. False unless {@link canSee}. */
+/** Tells whether the socket's owner is alive. Never rejects. False unless {@link canSee}. */
 export function isLit(directory: string, name: string): Promise<boolean> {
   if (!canSee(name)) return Promise.resolve(false);
   return new Promise((resolve) => {

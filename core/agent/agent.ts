@@ -79,7 +79,7 @@ export interface AgentDependencies {
    * and only reads the registrations again.
    */
   readonly readConfig?: () => Promise<AgentConfig>;
-  /** Files and directories that `readConfig` reads. They are watched if the configuration says so. */
+  /** Files and directories that `readConfig` reads. They are watched if so configured. */
   readonly configFiles?: readonly string[];
   readonly setLogLevel?: (level: LogLevel) => void;
   /**
@@ -254,7 +254,8 @@ export class Agent implements AgentApi {
 
   #startSyncing(): void {
     this.#logger.log("info", "started state syncer");
-    // A new server has its token a moment after the first election. Until then, ACLs would refuse it.
+    // A new server has its token a moment after the first election. Until then, ACLs would refuse
+    // it.
     if (this.#config.acl.issuesAgentTokens && this.tokens.get("agent") === "")
       void this.#antiEntropy.pausedFor(() => new Promise((resolve) => (this.#onTokenSet = resolve)));
     this.#antiEntropy.start();
@@ -277,7 +278,7 @@ export class Agent implements AgentApi {
     return reloaded;
   }
 
-  /** Reloads the configuration when its files change. If one is broken, the old configuration stays. */
+  /** Reloads the configuration when its files change. Keeps the old one if a file is invalid. */
   #followFiles(): void {
     const { runtime, readConfig, configFiles = [] } = this.#dependencies;
     if (runtime.fileWatch === undefined || readConfig === undefined) return;

@@ -86,7 +86,7 @@ export { aclReadMethods, batchCall, type BatchTable } from "../endpoints/acl-rea
 export { ownTokenCall } from "../endpoints/acl-resolve.ts";
 export * from "../endpoints/wire/acl.ts";
 
-// Connect: certificates and their authority.
+// Connect: certificates and their CA.
 export { rootName, rootsOf } from "../catalog/apply/connect-ca.ts";
 export type { CaFields, CaRecord, CaRoot } from "../catalog/model/ca-records.ts";
 export { findBlock } from "../codec/pem.ts";

@@ -58,12 +58,12 @@ export interface AgentTokensApi {
    */
   get(kind: AgentTokenKind): string;
   /**
-   * The secret that a request takes to the servers: the given one, or else the default token. Throws
-   * `permission-denied` for the recovery token, which never leaves the agent.
+   * The secret that a request takes to the servers: the given one, or else the default token.
+   * Throws `permission-denied` for the recovery token, which never leaves the agent.
    */
   toSend(given: string | undefined): string;
   /** Overrides the configuration. "" clears the token. */
   set(kind: AgentTokenKind, secret: string): Promise<void>;
-  /** Takes a token that was issued to this agent. It stands in for "agent" and "dns" unless they are set. */
+  /** Takes a token issued to this agent. It stands in for "agent" and "dns" unless they are set. */
   adopt(secret: string): void;
 }

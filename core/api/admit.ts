@@ -8,7 +8,8 @@ export type Admitter = Pick<AgentApi, "acl" | "tokens" | "config">;
 
 /**
  * Returns `where` with the token to pass on. A server of the target datacenter demands the
- * permissions; other agents leave that to the server that they ask. Rejects with `permission-denied`.
+ * permissions; other agents leave that to the server that they ask. Rejects with
+ * `permission-denied`.
  */
 export async function admit<Where extends WriteOptions>(
   { acl, tokens, config }: Admitter,

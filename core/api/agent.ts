@@ -9,8 +9,8 @@
  *   acl.ts       the permissions of callers, and the agent's own tokens
  *   changes.ts   the stream of changes
  *
- * admit.ts, local-access.ts and remote-datacenter.ts check tokens outside the store. Each other file
- * has the types and rules of the feature that it is named after.
+ * admit.ts, local-access.ts and remote-datacenter.ts check tokens outside the store. Each other
+ * file has the types and rules of the feature that it is named after.
  */
 import type { StringMap } from "../types/json.ts";
 import type { Change } from "../catalog/model/changes.ts";

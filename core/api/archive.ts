@@ -12,7 +12,7 @@ export interface SnapshotApi {
   save(options: SaveOptions): Promise<SavedSnapshot>;
   /**
    * Replaces the state of all servers, through the log. Verifies the whole file before it changes
-   * anything. Rejects with `rejected` and Consul's text if the file is damaged or comes from
+   * anything. Rejects with `rejected` and Consul's text if the file is corrupt or comes from
    * another program, with `rate-limited` if another restore is running, with `no-leader`, and with
    * `no-datacenter`. After a rejection the state is unchanged.
    */

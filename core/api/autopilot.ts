@@ -1,4 +1,4 @@
-/** Autopilot: how the leader looks after the servers of its cluster. */
+/** Autopilot: how the leader manages the servers of its cluster. */
 import type { AutopilotRecord, AutopilotSettings } from "../catalog/model/records.ts";
 import type { Member } from "./cluster.ts";
 import type { EpochMillis, LogIndex, Millis, Term } from "../types/ids.ts";

@@ -1,6 +1,6 @@
 /**
- * Reads the stream of changes (core/catalog/model/changes.ts) from a store. Each read may reach another
- * server, and that server may be behind the reader.
+ * Reads the stream of changes (core/catalog/model/changes.ts) from a store. Each read may reach
+ * another server, and that server may be behind the reader.
  *
  *   read ──► news ─────────────────────────────────────────────► answer
  *     ├────► nothing new ──► wait ─────────────────────────────► answer, perhaps an empty one
@@ -29,8 +29,9 @@ import type { ReadOptions, Shared, StoreApi } from "./store.ts";
 
 export interface ChangesOptions extends ChangeSelection, Partial<Omit<ReadOptions, "cancel">> {
   /**
-   * The ID of the last change that was handled, or the index of any read. "now" skips the past, and
-   * "state" begins with all current records. Default: the oldest change that is remembered.
+   * The ID of the last change that was handled, or the index of any read. "now" skips earlier
+   * changes, and "state" begins with all current records. Default: the oldest change that is
+   * remembered.
    */
   readonly after?: string | LogIndex | undefined;
   /** Ends the iteration. An `AbortSignal` fits. */
@@ -48,7 +49,7 @@ export interface ChangeReader<Rendered extends object> {
   readonly render: (items: Iterable<ItemOf<"changes"> | undefined>) => Steps<Rendered>;
 }
 
-/** A reader that follows gets an answer at least this often, so that proxies keep its connection. */
+/** A streaming reader gets an answer at least this often, so proxies keep its connection open. */
 const heartbeat: Millis = 15_000;
 const retryFirst: Millis = 100;
 const retryMax: Millis = 2000;
@@ -56,8 +57,9 @@ const retryMax: Millis = 2000;
 const lasting: readonly ErrorCode[] = ["not-supported", "unknown-method", "permission-denied", "bad-request"];
 
 /**
- * Reads the changes after `start`. `meta.index` of the result is the next cursor. If there are none,
- * waits for `wait` as a blocking query does, unless that is undefined. Rejects as the store does.
+ * Reads the changes after `start`. `meta.index` of the result is the next cursor. If there are
+ * none, waits for `wait` as a blocking query does, unless that is undefined. Rejects as the store
+ * does.
  */
 export async function readChanges<Rendered extends object>(
   reader: ChangeReader<Rendered>,

@@ -1,4 +1,4 @@
-/** Members of the cluster, joining and leaving, and the servers that agree on one log. */
+/** Members of the cluster, joining and leaving, and the Raft peers. */
 import type { Coordinate } from "../types/coordinate.ts";
 import type { Evidence } from "../serf/evidence.ts";
 import type { Member } from "../serf/member.ts";

@@ -13,7 +13,7 @@ import { permissionsForService } from "../acl/operations.ts";
 type Holder = Pick<AgentApi, "local" | "config">;
 type Action = "read" | "write";
 
-/** Demands the permissions now, so that unauthorized callers do not queue, and again through the result. */
+/** Checks permissions now, so unauthorized callers do not queue, and again through the result. */
 export function permitFor(
   { acl, config }: Pick<AgentApi, "acl" | "config">,
   caller: Caller,
@@ -58,7 +58,7 @@ export function permissionsToRegisterService(holder: Holder, definition: Service
   ];
 }
 
-/** A service that is unknown yet may be on its way, so a check of it needs the node's permission. */
+/** An unknown service may be registered later, so its check needs the node's permission. */
 export function permissionsToRegisterCheck(holder: Holder, { id, name, serviceId }: CheckDefinition): readonly Permission[] {
   return [toWriteOwner(holder, serviceId), ...toTakeCheckId(holder, id || name)];
 }

@@ -93,8 +93,8 @@ export interface LocalApi {
   checkRuns(checkId: string): CheckRuns;
   /**
    * Runs a check now, or a second after its last run, and resolves with the result. A run that is
-   * under way takes the place of a new one. Rejects with `not-found`, with `bad-request` for a check
-   * that does not run, and with `timeout`.
+   * under way takes the place of a new one. Rejects with `not-found`, with `bad-request` for a
+   * check that does not run, and with `timeout`.
    */
   runCheck(checkId: string): Promise<CheckRuns>;
 }

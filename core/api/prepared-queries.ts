@@ -1,6 +1,6 @@
 /**
  * Prepared queries. The store keeps and explains them. Executing one is more than a read of the
- * store, because it takes chance and other datacenters: a plugin does that (`queryExecutors`).
+ * store, because it needs randomness and other datacenters: a plugin does that (`queryExecutors`).
  */
 import { filledIn } from "../catalog/model/prepared-query-template.ts";
 import type { Answers, QueryOf } from "../catalog/model/queries.ts";

@@ -63,8 +63,8 @@ export interface StoreApi {
 
   /**
    * Evaluates a query at once if this agent can answer by itself: as a leader with a valid lease,
-   * or as any server if the read is `stale`. Otherwise, and for long answers, returns undefined, and
-   * the caller must use `read`.
+   * or as any server if the read is `stale`. Otherwise, and for long answers, returns undefined,
+   * and the caller must use `read`.
    */
   readNow<Kind extends QueryKind>(
     query: QueryOf<Kind>,
@@ -74,9 +74,9 @@ export interface StoreApi {
 
   /**
    * Reads and renders once for many callers. All callers with the same `key` (read-key.ts) and
-   * the same permissions get the same `Rendered`, which is made once per change. If `blocking` asks for
-   * it, the read waits. All waiting reads of one key cost one evaluation per change, and each of
-   * them costs a few hundred bytes.
+   * the same permissions get the same `Rendered`, which is made once per change. If `blocking` asks
+   * for it, the read waits. All waiting reads of one key cost one evaluation per change, and each
+   * of them costs a few hundred bytes.
    */
   readShared<Kind extends QueryKind, Rendered extends object>(
     request: SharedRead<Kind, Rendered>,
@@ -85,7 +85,7 @@ export interface StoreApi {
 
   /**
    * Returns what an earlier `readShared` with this key rendered, if it is still fresh and this
-   * agent can answer by itself. Costs one look-up in a Map. HTTP and DNS answer most requests this
+   * agent can answer by itself. Costs one lookup in a Map. HTTP and DNS answer most requests this
    * way.
    */
   sharedNow<Rendered extends object>(key: string, consistency: Consistency, token?: string): Shared<Rendered> | undefined;

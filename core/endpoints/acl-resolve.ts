@@ -1,4 +1,4 @@
-/** The methods of ACL with which an agent learns the permissions behind a secret. They need only that. */
+/** The ACL methods that resolve a token's secret to its permissions. They need only the secret. */
 import { unknownToken } from "../acl/denial.ts";
 import type { ReadOptions } from "../api/store.ts";
 import type { AclRecords, Grants, Link, TokenRecord } from "../catalog/model/acl-records.ts";

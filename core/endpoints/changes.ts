@@ -1,4 +1,4 @@
-/** Internal.Changes and KVS.History…: the catalog's memory. Consul has none of these methods. */
+/** Internal.Changes and KVS.History…: the change history. Consul has none of these methods. */
 import {
   type Change,
   type ChangedRecords,

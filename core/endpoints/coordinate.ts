@@ -19,7 +19,8 @@ export interface CoordinateServer extends HandlerContext {
   /** Collects the coordinates that agents of this datacenter send. */
   readonly coordinates: CoordinateBatch;
   /**
-   * With ACLs: checks each coordinate, so that the batch can be written to the store without an ACL check.
+   * With ACLs: checks each coordinate, so that the batch can be written to the store without an ACL
+   * check.
    */
   readonly aclStore?: (Permits & Pick<HandlerContext, "store">) | undefined;
 }

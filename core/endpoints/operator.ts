@@ -1,5 +1,5 @@
 /**
- * Operator.Raft…: the servers that agree on one log. Autopilot, which looks after
+ * Operator.Raft…: the Raft peers. Autopilot, which manages
  * them, is in autopilot.ts.
  */
 import type { ClusterApi, RaftPeer } from "../api/cluster.ts";

@@ -1,4 +1,4 @@
-/** Operator.Usage: how many nodes, services and instances a datacenter has. Consul has it since 1.15. */
+/** Operator.Usage: counts the nodes, services and instances of a datacenter (Consul 1.15). */
 import type { Answers } from "../catalog/model/queries.ts";
 import type { Fields } from "../codec/fields.ts";
 import type { ReadMethod } from "./dispatch/read-method.ts";

@@ -53,7 +53,7 @@ export interface ServerContext {
   };
   /** The small files in this server's data directory. The agent keeps its own there, too. */
   readonly files: FileStore;
-  /** The authorities whose certificates the server port accepts. */
+  /** The CAs whose certificates the server port accepts. */
   readonly tls: Pick<AgentTls, "authorities" | "trustAlso">;
   readonly members: {
     members(pool: "lan" | "wan"): readonly Member[];

@@ -4,7 +4,7 @@
  *
  *   routes/ ──► on a server: admin/ ──► log          on a client: rpc/ ──► a server's admin/
  *
- *   requests.ts   what can be asked       records.ts        look-ups and built-in records
+ *   requests.ts   what can be asked       records.ts        lookups and built-in records
  *   login/        verifies credentials    leader/           built-in records, expiry, replication
  *   explain.ts    explain and suggest     questions.ts      their shapes
  *   legacy.ts     tokens of Consul 1.3    server-token.ts   a server's own agent token

@@ -28,7 +28,7 @@ interface IssuerOptions extends RecordOptions {
   readonly tokens: Pick<AgentTokensApi, "adopt">;
 }
 
-/** The pause between two looks of a server that lacks its token. */
+/** The delay between two polls of a server that lacks its token. */
 const retryPause: Millis = 200;
 const failurePause: Millis = 5000;
 

@@ -1,7 +1,7 @@
 /**
  * Gets a client's certificate from the servers, and keeps it valid. The key stays in memory.
  *
- *   asking ──signed──► holding ──60 to 90 % of its life, another root, or no answer──► asking
+ *   asking ──signed──► holding ──60 to 90 % of its TTL, another root, or no answer───► asking
  *     ▲ └──► waiting ─┐
  *     └───────────────┘
  *

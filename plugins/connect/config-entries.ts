@@ -34,7 +34,7 @@ async function bootstrap(options: ConfigEntryRoutineOptions): Promise<void> {
   async function write(kind: string, name: string, command: Command): Promise<void> {
     const result = await raft.write(command);
     if (result.kind === "rejected")
-      logger.log("error", "Cannot write an entry of config_entries.bootstrap. Mend it, and reload", {
+      logger.log("error", "Cannot write an entry of config_entries.bootstrap. Fix it, and reload", {
         kind,
         name,
         error: result.message,

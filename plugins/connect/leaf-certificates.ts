@@ -1,9 +1,9 @@
 /**
  * Makes keys for services, and has the servers sign them.
  *
- *   read ──► permissions ──► roots (cache) ──► Holder: the certificate, renewed if due ──► answer
- *     ▲                                                           │ the caller has it already
- *     └──── other roots, other permissions, or a renewal is due ◄─┘
+ *   read ──► ACL check ─► roots (cache) ──► Holder: the certificate, renewed if due ──► answer
+ *     ▲                                                      │ the caller has it already
+ *     └──── other roots, other rules, or a renewal is due ◄──┘
  *
  * Only readers cause work, so a service that is gone costs neither a timer nor a signature. Two
  * tokens never share a key.

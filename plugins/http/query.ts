@@ -148,8 +148,8 @@ const otherParts: readonly {
 ];
 
 /**
- * Throws {@link HttpError} if the request is about another namespace or partition than the only one,
- * which is called "default", or about a peer.
+ * Throws {@link HttpError} if the request is about another namespace or partition than the only
+ * one, which is called "default", or about a peer.
  */
 export function refuseNamespace(request: HttpRequest): void {
   for (const { header, parameters, why } of otherParts) {

@@ -6,7 +6,7 @@
  *
  * The record is DATA/join-codes/ID.json. The key pair is durable before the first request, so a
  * lost answer or a crash costs no use. The settings replace it, and later starts ask nobody. The
- * cluster's authorities are beside it, in ID-ca.pem (security.ts).
+ * cluster's CAs are beside it, in ID-ca.pem (security.ts).
  */
 import {
   type ConfigDefaultsContext,
@@ -120,7 +120,7 @@ async function readRecord(files: FileStore, name: string): Promise<JoinRecord | 
   } catch {
     // Reported below, like a record of the wrong shape.
   }
-  throw refuse(`The file ${name} in the data directory is damaged. Restore it, or start with a new join code`);
+  throw refuse(`The file ${name} in the data directory is corrupt. Restore it, or start with a new join code`);
 }
 
 /** Each code has its own directory, so that the data of two clusters never mix. */

@@ -33,7 +33,7 @@ import { redeemCall } from "./wire.ts";
 export type EnrollRuntime = Required<Pick<Runtime, "clock" | "crypto" | "host" | "streams" | "httpClient" | "openStorage">> &
   Pick<Runtime, "tls">;
 
-/** The pause after each attempt that got no answer. Together they outlast an election. */
+/** The delay after each attempt that got no answer. Together they outlast an election. */
 const pauses: readonly Millis[] = [100, 1000, 2000, 4000, 8000];
 const timeout: Millis = 10_000;
 const answerBytesMax = 16 * 1024;

@@ -1,5 +1,5 @@
 /**
- * The ACLs and the TLS that a join code brings. A client gets the authorities and an agent token,
+ * The ACLs and the TLS that a join code brings. A client gets the CAs and an agent token,
  * with which `auto_encrypt` fetches its certificate. A server gets only settings: its certificate
  * lets it bypass all ACLs, so that must come from the holder of the CA's key.
  */

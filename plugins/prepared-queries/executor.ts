@@ -2,7 +2,7 @@
  * Executes prepared queries.
  *
  *   look up, fill in ──► select instances ──► shuffle, sort, limit ──none──► other datacenters, in turn
- *   (needs no right)     (with the query's token, or else the caller's)
+ *   (needs no ACL)       (with the query's token, or else the caller's)
  */
 import {
   type Executed,
@@ -57,7 +57,7 @@ export class ServerExecutor implements ExecutionHandler {
       const query = foundQuery(answer);
       const wanted = execution.near || query.service.Near;
       const near = wanted !== "_agent" ? wanted : asker.datacenter === config.datacenter ? asker.nodeName : "";
-      // The look-up has made the catalog as fresh as the caller asks.
+      // The lookup has made the catalog as fresh as the caller asks.
       const here = await this.#select(query, { ...execution, near }, { ...options, consistency: "stale" });
       return here.answer.instances.length > 0 ? here : this.#failOver(query, execution, options, here);
     });

@@ -8,14 +8,10 @@ const bareSubject = /^["'(]?(?:Who|What|Whoever|Whose)\b/;
 /** Pictures, tables, lists, code and directives: their lines are not filled, and no sentences. */
 const notProse = /^\s|\s{2,}|^[-*|>] |^\d+\. |^@|^(?:usage|biome-ignore|test):? |[─│├└┌▲▼►◄]|```/;
 
-/** Folders whose comments are still being rewritten. */
-const unfinished = /^(?:core\/(?:agent|api|endpoints|go|peers)|adapters\/sim|plugins\/http|tests\/(?:sim|core|plugins))\//;
-
 export const plantedComment = "// Ends the read. Who waits is told why.";
 
 /** Names the lines that break a rule, as "file:line: …". */
 export function unclearComments({ file, text }) {
-  if (unfinished.test(file)) return [];
   const found = [];
   let paragraph = [];
   const finish = () => {

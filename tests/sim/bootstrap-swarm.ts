@@ -1,6 +1,7 @@
 /**
- * Simulates only the bootstrap of a cluster (core/agent/bootstrap/bootstrap.ts). Gossip, Raft and the
- * network are models of a few lines, so that a seed takes milliseconds instead of half a second.
+ * Simulates only the bootstrap of a cluster (core/agent/bootstrap/bootstrap.ts). Gossip, Raft and
+ * the network are models of a few lines, so that a seed takes milliseconds instead of half a
+ * second.
  *
  *   gossip    who was heard of lately, spread by talks of two; silent servers fail after a while
  *   network   delays beyond every timeout, loss, halves and single servers that are cut off

@@ -1,7 +1,7 @@
 /**
  * Three whole agents without data, whose disks and network are always slow. They must find a leader
- * nevertheless. Some seeds of bootstrap-swarm.ts test the bootstrap alone in this way, together with
- * other faults.
+ * nevertheless. Some seeds of bootstrap-swarm.ts test the bootstrap alone in this way, together
+ * with other faults.
  */
 import type { SimHost } from "../../adapters/sim/host.ts";
 import { World } from "../../adapters/sim/world.ts";

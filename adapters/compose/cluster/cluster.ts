@@ -35,7 +35,7 @@ export interface CreateClusterOptions extends Pick<CreateAgentOptions, "config" 
 export interface ClusterMember extends AgentHandle {
   /** "server-1", "client-2". */
   readonly name: string;
-  /** Ends the agent for good without a word to the others, who find it failed. */
+  /** Ends the agent for good without notifying the others, who find it failed. */
   kill(): Promise<void>;
   /** Cuts this member and its `companions` off from all others. They still reach each other. */
   partition(...companions: readonly ClusterMember[]): void;

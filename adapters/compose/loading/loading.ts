@@ -119,7 +119,7 @@ function requirePlace({ name, after = [] }: AnyPlugin, earlier: ReadonlySet<stri
 function readSection({ name, config }: AnyPlugin, section: Found["section"]): unknown {
   const [key] = Object.keys(section);
   if (config === undefined && key !== undefined)
-    refuse(`"${name}"`, `it takes no settings, but its block has "${key}". The keys of a provider belong into retry_join`);
+    refuse(`"${name}"`, `it takes no settings, but its block has "${key}". The keys of a provider belong in retry_join`);
   try {
     return config?.schema.parse(section);
   } catch (error) {

@@ -1,4 +1,4 @@
-/** Makes callers of grants. Tokens with the same sources of rules share one compiled `Authorizer`. */
+/** Makes callers of grants. Tokens with the same rule sources share one compiled `Authorizer`. */
 import type { Authorizer } from "../../acl/authorizer.ts";
 import { anonymous, type Caller } from "../../acl/acl.ts";
 import { accessOf } from "../../acl/compile.ts";

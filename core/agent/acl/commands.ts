@@ -34,7 +34,7 @@ export function needsOfCommand(
       return [command.op.op === "deleteTree" ? toDeleteTree(command.op.prefix) : toWrite("key", command.op.key)];
     case "kvHistorySet":
       // It decides whether secrets outlive their deletion, and its purge deletes a whole tree's
-      // past.
+      // history.
       return [{ resource: "operator", action: "write" }, toDeleteTree(command.prefix)];
     case "register":
       return needsOfRegister(command, rows, authorizer);
@@ -176,7 +176,7 @@ export function ownsNames({ node, service, checks }: RegisterCommand, authorizer
 
 /**
  * A registration needs no permission to a node that it repeats. The node may change before the
- * command is applied, and a caller without that right must not change it back.
+ * command is applied, and a caller without that permission must not change it back.
  */
 export function sparingNode(command: RegisterCommand, rows: Rows, authorizer: Authorizer): RegisterCommand {
   if (command.skipNodeUpdate || mayWrite(authorizer, onNode("node", command.node, rows))) return command;

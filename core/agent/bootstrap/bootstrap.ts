@@ -17,22 +17,22 @@
  * The initiator then writes the set as the first configuration, and campaigns. The others have no
  * data. They vote for the initiator, and get the configuration with the log.
  *
- * Whether a bootstrap attempt succeeded is one decision of Paxos among its set. It ends in "found" or in "void" (aborted).
- * The initiator has the first ballot. If it falls silent, another server of the set asks a majority
- * with a higher ballot. If one of them has accepted an outcome, this server completes it, and may
- * write the configuration in the initiator's place. Several may do that, because they all write the
- * same bytes. If none has, the bootstrap attempt becomes void. Every promise is durable before it
- * is given.
+ * Whether a bootstrap attempt succeeded is one decision of Paxos among its set. It ends in "found"
+ * or in "void" (aborted). The initiator has the first ballot. If it falls silent, another server of
+ * the set asks a majority with a higher ballot. If one of them has accepted an outcome, this server
+ * completes it, and may write the configuration in the initiator's place. Several may do that,
+ * because they all write the same bytes. If none has, the bootstrap attempt becomes void. Every
+ * promise is durable before it is given.
  *
  * No disk is too slow for this. An answer may come long after the request, and a repeated request
  * is not written again. A server's timeouts grow with the latency of its disk.
  *
  * The guarantee: of two bootstrap attempts that share a server, at most one succeeds, whatever
- * crashes, stalls or is cut off. So there is only one cluster if `bootstrap_expect` is more than half
- * of all servers that are started before the cluster exists. Consul 1.8 has no such guarantee. There,
- * each server writes the configuration that it sees, and two that see different members bootstrap
- * two clusters. With a smaller `bootstrap_expect` two clusters are possible here as well, but only if
- * no server of either set knows one of the other.
+ * crashes, stalls or is cut off. So there is only one cluster if `bootstrap_expect` is more than
+ * half of all servers that are started before the cluster exists. Consul 1.8 has no such guarantee.
+ * There, each server writes the configuration that it sees, and two that see different members
+ * bootstrap two clusters. With a smaller `bootstrap_expect` two clusters are possible here as well,
+ * but only if no server of either set knows one of the other.
  *
  * The cost: about 900 lines, and once, before the first election, two rounds of requests and
  * two writes to each server's disk. All servers of the set must answer the first request. If a
@@ -165,8 +165,8 @@ export class Bootstrap {
   }
 
   /**
-   * Comes after the Raft node has read its log. `onEnrolled` is called whenever this server enrols in
-   * another bootstrap attempt, and when it leaves one. Throws `storage-failed` if the record of
+   * Comes after the Raft node has read its log. `onEnrolled` is called whenever this server enrols
+   * in another bootstrap attempt, and when it leaves one. Throws `storage-failed` if the record of
    * promises is corrupt and there is no log. With a log, the promises no longer matter.
    */
   start(onEnrolled: () => void): void {

@@ -32,7 +32,7 @@ export interface Ballot {
   readonly by: NodeId;
 }
 
-/** "found" means that the attempt succeeded. The value is sent and stored, so its spelling is fixed. */
+/** "found" means that the attempt succeeded. It is sent and stored, so its spelling is fixed. */
 export type Outcome = "found" | "void";
 
 export interface Accepted {

@@ -1,6 +1,6 @@
 /**
- * The state of a service of the operating system, as systemd reports it. Consul documents such checks
- * for systemd, but has built them for Windows only.
+ * The state of a service of the operating system, as systemd reports it. Consul documents such
+ * checks for systemd, but has built them for Windows only.
  */
 import type { CheckDefinition } from "../../definitions/definitions.ts";
 import { text } from "../../types/bytes.ts";

@@ -25,7 +25,7 @@ import { inTurns, Turns } from "../../time/turns.ts";
 /** Answers up to this size are short. Decoding and rendering them takes a few milliseconds. */
 const shortBytesMax = 256 * 1024;
 /**
- * The limit for all long answers that are arriving, in bytes on the wire. What is made of them has
+ * The limit for all long answers that are arriving, in bytes on the wire. The decoded values have
  * about the same size.
  */
 const arrivingBytesMaxDefault = 1024 * 1024 * 1024;

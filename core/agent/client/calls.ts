@@ -1,7 +1,7 @@
 /**
  * Calls to servers, from a client agent or into another datacenter. Any server may answer. If a
  * server fails, the call is repeated at the next one, if that is safe. This goes on for
- * `rpc_hold_timeout` after the first failure. The time begins anew if a server fails that has held
+ * `rpc_hold_timeout` after the first failure. The time restarts if a server fails that has held
  * the call for longer.
  *
  *   the server was not reached, or knows no leader     nothing was done: again
@@ -30,8 +30,8 @@ export interface ServerCallsOptions {
   readonly holdTimeout: () => Millis;
   readonly metrics?: Metrics;
   /**
-   * For another datacenter: returns the reason why asking is in vain, or undefined. A call there
-   * also ends when all its servers have refused the connection, so that nobody waits for a
+   * For another datacenter: returns the reason why a call cannot succeed, or undefined. A call
+   * there also ends when all its servers have refused the connection, so that nobody waits for a
    * datacenter that is cut off. By default the reason is `No known Consul servers` while there are
    * none.
    */
@@ -76,8 +76,8 @@ export class ServerCalls {
   }
 
   /**
-   * Like {@link call}, for replies that are too long to be decoded in one go. `readBody` begins
-   * anew at each server.
+   * Like {@link call}, for replies that are too long to be decoded in one go. `readBody` restarts
+   * at each server.
    */
   async receive<Reply>({ method, args, isRead, timeout, cancel }: ServerCall, readBody: ReadBody<Reply>): Promise<Reply> {
     const { client, servers, clock, random, logger, holdTimeout, refusal } = this.#options;

@@ -1,5 +1,5 @@
 /**
- * What a client agent knows of its cluster. The members come from gossip, and everything else from
+ * A client agent's view of its cluster. The members come from gossip, and everything else from
  * servers.
  *
  *   gossip ──members──► servers of this datacenter ──► ClientServers
@@ -121,7 +121,7 @@ export class ClientCluster {
   }
 
   #onMember(member: Member): void {
-    // Only for servers: each look goes through all members, and thousands may join at once.
+    // Only for servers: each poll goes through all members, and thousands may join at once.
     if (serverOf(member, this.#options.config.datacenter) !== undefined) this.#onServer();
     this.#events?.onMember(member);
   }

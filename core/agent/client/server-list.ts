@@ -194,7 +194,7 @@ export class ServerList {
 
   /**
    * Returns the first server that knows a leader, or else the first that answers. A clone that the
-   * cluster has turned away answers pings, but can serve nothing.
+   * cluster has rejected answers pings, but can serve nothing.
    */
   async #choose(servers: readonly KnownServer[]): Promise<KnownServer | undefined> {
     const { ping, knowsLeader } = this.#options;

@@ -187,7 +187,7 @@ export class ClientStore implements StoreApi {
 
   /**
    * Resolves when everything that was written before is in the catalogs that answer later reads. A
-   * consistent read proves that, because a majority confirms it. This one needs no right.
+   * consistent read proves that, because a majority confirms it. This one needs no permission.
    */
   async #barrier(): Promise<CommandResult> {
     await this.#ask<"nodeSessions">(

@@ -11,7 +11,7 @@
  * replace it.
  *
  * There is one change at a time. Each is decided from the current state, so nothing must be undone.
- * If a change is not possible now, the next look tries again. (Consul 1.8: agent/consul/autopilot
+ * If a change is not possible now, the next poll tries again. (Consul 1.8: agent/consul/autopilot
  * and leader.go.)
  */
 import type { Member } from "../../api/cluster.ts";
@@ -87,8 +87,8 @@ export function nextChange(view: AutopilotState): AutopilotAction | undefined {
 }
 
 /**
- * Returns true if the cluster still has a majority of live voters without the servers `gone`. A cluster
- * without a majority cannot even take a server back.
+ * Returns true if the cluster still has a majority of live voters without the servers `gone`. A
+ * cluster without a majority cannot even take a server back.
  */
 export function leavesQuorum(
   view: Pick<AutopilotState, "servers" | "members" | "datacenter" | "self">,
@@ -100,8 +100,8 @@ export function leavesQuorum(
 }
 
 /**
- * Returns true if a server may enter the cluster. `theirs` is its own configuration, and empty if it
- * has no data.
+ * Returns true if a server may enter the cluster. `theirs` is its own configuration, and empty if
+ * it has no data.
  */
 export function belongs(theirs: readonly NodeId[], id: NodeId, servers: readonly RaftServer[]): boolean {
   return theirs.length === 0 || servers.some((server) => server.id !== id && theirs.includes(server.id));
@@ -155,7 +155,7 @@ const turnPause: Millis = 20;
 const heartbeatsMissedMax = 10;
 /**
  * How long a new server may take to say to which cluster it belongs. It may have to write to a slow
- * disk first. After `membershipTimeout` the others do not wait any longer, and the next look uses
+ * disk first. After `membershipTimeout` the others do not wait any longer, and the next poll uses
  * the answer.
  */
 const belongingTimeout: Millis = 30_000;
@@ -227,7 +227,7 @@ export class Autopilot {
     this.#timer?.cancel();
     this.#looking = this.#look()
       .catch((error: unknown) =>
-        this.#options.logger.log("debug", "failed to look after the servers", { error: messageOf(error) }),
+        this.#options.logger.log("debug", "autopilot failed to reconcile the servers", { error: messageOf(error) }),
       )
       .then(() => {
         this.#looking = undefined;

@@ -1,6 +1,6 @@
 /**
- * Judges the health of the cluster's servers. The leader asks each of them every two seconds (Consul
- * 1.8: autopilot).
+ * Judges the health of the cluster's servers. The leader asks each of them every two seconds
+ * (Consul 1.8: autopilot).
  *
  *   every 2 s: raftStats of each server ──► alive in gossip, in touch, of the leader's term, not far behind ──► healthy
  *

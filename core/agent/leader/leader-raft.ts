@@ -1,4 +1,4 @@
-/** The Raft node as the leader routines see it; core/agent/server/raft/raft-node.ts implements it. */
+/** The Raft node as the leader routines see it; see core/agent/server/raft/raft-node.ts. */
 import type { Command, CommandResult } from "../../catalog/model/commands.ts";
 import type { MembershipChange, RaftServer } from "../../raft/messages.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../types/ids.ts";
@@ -12,7 +12,7 @@ export interface LeaderRaft {
   /** The current configuration. */
   servers(): readonly RaftServer[];
   change(change: MembershipChange): Promise<void>;
-  /** What the leader knows of another server. Undefined if this server does not lead. */
+  /** The replication progress of a follower. Undefined if this server is not the leader. */
   progressOf(id: NodeId): { readonly match: LogIndex; readonly lastContact: Millis } | undefined;
   readonly lastIndex: LogIndex;
   /** The term of the last entry. */

@@ -1,6 +1,6 @@
 /**
- * The leader routines. The leader keeps the catalog in step with the members, ends sessions, forgets
- * old tombstones, and looks after the other servers.
+ * The leader routines. The leader keeps the catalog in step with the members, ends sessions,
+ * forgets old tombstones, and runs autopilot.
  *
  *   follower ──elected──► barrier ──► establish (session timers, reconcile) ──► leading ──lost──► follower
  *                            ▲                  │
@@ -37,7 +37,7 @@ import type { Sessions } from "./sessions.ts";
 import { Tombstones } from "./tombstones.ts";
 import type { LeaderRoutine } from "../../plugin/server.ts";
 
-/** The pause after a failed attempt to establish leadership. */
+/** The delay after a failed attempt to establish leadership. */
 const establishAgain: Millis = 5000;
 /**
  * If the server that restores a snapshot is silent for this long, it is gone, and the restore has
@@ -75,7 +75,7 @@ export class Leader {
    * effect.
    */
   #stage = 0;
-  /** Ends the pause between two attempts to establish leadership. */
+  /** Ends the delay between two attempts to establish leadership. */
   #goOn: (() => void) | undefined;
   #restoreTimer: Timer | undefined;
 
@@ -96,7 +96,7 @@ export class Leader {
    * Begins the routines. Calls `onLeading` when reads by this leader see everything that earlier
    * leaders committed. If a step fails, tries again for as long as this server leads, because a
    * leader without them would end no session and add no server. Resolves when all is done, or
-   * when this server leads no more. Never rejects.
+   * when this server is no longer the leader. Never rejects.
    */
   async establish(onLeading: () => void): Promise<void> {
     const stage = ++this.#stage;
@@ -139,7 +139,7 @@ export class Leader {
     return { kind: "barrier", office: { leader, time: clock.wall(), retention: currentConfig().retention } };
   }
 
-  /** Called after a reload. Tells all servers if they are to keep more or less of the past. */
+  /** Called after a reload. Tells all servers if they are to keep more or less history. */
   async reconfigure(): Promise<void> {
     const { catalog, currentConfig, raft, logger, routines } = this.#options;
     if (!this.#leading) return;
@@ -200,7 +200,7 @@ export class Leader {
     });
   }
 
-  /** Ends the routines, because this server leads no more or stops. */
+  /** Ends the routines, because this server is no longer the leader or stops. */
   resign(): void {
     const { sessions, autopilot, health } = this.#options;
     this.#stage++;
@@ -262,7 +262,7 @@ export class Leader {
     }
   }
 
-  /** Starts the timer of a restore anew. Called after each of its steps, until it has ended. */
+  /** Restarts the timer of a restore. Called after each of its steps, until it has ended. */
   #watchRestore(): void {
     const { catalog, clock, logger, raft } = this.#options;
     this.#restoreTimer?.cancel();
@@ -278,7 +278,7 @@ export class Leader {
   }
 
   /**
-   * Called when the whole state was replaced. The time of each session begins anew, and all members
+   * Called when the whole state was replaced. The time of each session restarts, and all members
    * are compared again.
    */
   #startAfresh(): void {

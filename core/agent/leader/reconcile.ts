@@ -230,7 +230,7 @@ export class Reconciliation {
     logger.log("info", "member joined, marking health alive", { member: member.name });
     // Another agent may have the name now, and gossip knows only one of them. The catalog takes the
     // name of a healthy node away only if that node has no ID. (In Consul 1.8, an agent that was
-    // replaced at once is refused for ever.)
+    // replaced at once is refused forever.)
     const isTaken = node !== undefined && node.node.id !== "" && node.node.id !== idOf(member);
     if (isTaken && health === "passing")
       await this.#register({ ...member, tags: { ...member.tags, id: "" } }, undefined, serfHealth("passing"), node.node);

@@ -58,7 +58,7 @@ export class Sessions {
   }
 
   /**
-   * Starts the time of each session anew. Called when this server begins to lead, and when the
+   * Restarts the time of each session. Called when this server begins to lead, and when the
    * whole state was replaced.
    */
   start(): void {
@@ -196,7 +196,7 @@ export class SessionTimers {
     return clock.monotonic() + left;
   }
 
-  /** Forgets all sessions, but leaves the alarms as they are. Called when this server leads no more. */
+  /** Forgets all sessions, but keeps their alarms. Called when this server loses leadership. */
   clear(): void {
     this.#deadlines.clear();
     this.#byDue.clear();

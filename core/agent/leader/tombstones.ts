@@ -56,7 +56,7 @@ export class Tombstones {
     alarms?.set("tombstones", { note: { at: clock.wall() + timeToLive, index } });
   }
 
-  /** Called when this server leads no more. */
+  /** Called when this server is no longer the leader. */
   clear(): void {
     this.#timer?.cancel();
     this.#timer = undefined;

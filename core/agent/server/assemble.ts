@@ -1,4 +1,4 @@
-/** Builds the components of a server, each from those before it. server.ts starts and connects them. */
+/** Builds a server's components in dependency order. server.ts starts and connects them. */
 import { pauseAwareClock } from "../../ports/clock.ts";
 import { withoutAcls } from "../../api/acl.ts";
 import type { RoleOptions } from "../role.ts";
@@ -93,7 +93,7 @@ function createConsensus(options: RoleOptions, logger: Logger) {
   return { members, datacenters, peers, requests, catalog, storeMetrics, state, budget, raft, identities, calls, bootstrap };
 }
 
-/** Reads and writes of the catalog: `store` without ACLs, and `aclStore` in front of it with them. */
+/** Reads and writes of the catalog: `store` checks no ACLs, `aclStore` in front of it does. */
 function createStores({ runtime, config, currentConfig, denials }: RoleOptions, logger: Logger, consensus: Consensus) {
   const { clock, crypto, metrics, random, alarms } = runtime;
   const { catalog, raft, budget, requests, datacenters, storeMetrics } = consensus;

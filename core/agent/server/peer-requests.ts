@@ -38,8 +38,8 @@ export type ServerRequest =
   | { readonly kind: "renewSession"; readonly id: string }
   /**
    * "My cluster has these servers. To which cluster do you belong?" The answer is the IDs of that
-   * cluster's servers. If the server was free, the answer is empty, and the server now belongs to the
-   * cluster that asks.
+   * cluster's servers. If the server was free, the answer is empty, and the server now belongs to
+   * the cluster that asks.
    */
   | { readonly kind: "belonging"; readonly servers: readonly NodeId[] }
   /**

@@ -228,7 +228,7 @@ export class Server implements Role {
     return serverStats({ config: this.#options.currentConfig(), raft, cluster, members, leader });
   }
 
-  /** Keeps a connection to each server that gossip, the Raft configuration or a bootstrap attempt names. */
+  /** Keeps a connection to each server known from gossip, the Raft configuration or bootstrap. */
   #connectServers(): void {
     const { raft, bootstrap, members, peers } = this.#components;
     const all = new Map<NodeId, Location & { readonly claimed: Address[] }>();
@@ -242,7 +242,7 @@ export class Server implements Role {
     peers.connectTo(all);
   }
 
-  /** Answers another server of the cluster (peer-requests.ts). If this rejects, it gets the error. */
+  /** Answers another server (peer-requests.ts). If this rejects, that server gets the error. */
   async #answerPeer(from: NodeId, body: Bytes): Promise<Bytes> {
     const { raft, store, bootstrap } = this.#components;
     const request = decodeRequest(body);
@@ -279,7 +279,7 @@ export class Server implements Role {
   #onMember(member: Member, reaped: boolean): void {
     const { bootstrap, leader } = this.#components;
     this.#options.onMember(member);
-    // Only for servers: each look goes through all members, and thousands may join at once.
+    // Only for servers: each poll goes through all members, and thousands may join at once.
     if (serverOf(member, this.#options.config.datacenter) !== undefined) {
       this.#connectServers();
       bootstrap.look();

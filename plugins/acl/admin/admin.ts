@@ -121,7 +121,7 @@ export class AclAdmin implements AclAdminApi {
   }
 
   /**
-   * Waits until the token passes `minIndex`, gets other permissions or ends, or the wait is over.
+   * Waits until the token passes `minIndex`, changes permissions or ends, or until timeout.
    */
   async #ownChange(caller: Caller, { minIndex, wait, cancel }: Blocking): Promise<void> {
     const { catalog, acl, clock, config } = this.#options;

@@ -7,11 +7,11 @@ import type { AclRequestOf } from "../requests.ts";
 import type { DraftOptions } from "./drafts.ts";
 import { checkedLinks, checkedSources } from "./sources.ts";
 
-/** A login needs no right to write, so it may store only little. */
+/** A login needs no permission to write, so it may store only little. */
 const metaLengthMax = 4096;
 
 /**
- * Rejects with `permission-denied` if the method is unknown or the bearer would get no permissions.
+ * Rejects with `permission-denied` if the method is unknown or would grant the bearer nothing.
  */
 export async function loginToken(
   options: DraftOptions,
@@ -38,7 +38,7 @@ export async function loginToken(
   };
   if (Object.values(links).every((list) => list.length === 0))
     throw new AgentError("permission-denied", {
-      message: "Permission denied: no binding rule gives this identity any permissions",
+      message: "Permission denied: no binding rule grants this identity anything",
     });
   const created = Math.floor(options.clock.wall());
   return newToken(options, {

@@ -1,5 +1,5 @@
 /**
- * Answers questions about the permissions of a token. Those about another's token need "acl:read".
+ * Answers questions about a token's permissions. Those about another's token need "acl:read".
  */
 import {
   anonymous,

@@ -138,7 +138,7 @@ class AclCopy implements ReplicationRound<CopiedTable> {
     const changed: AclRecords[Table][] = [];
     for (let at = 0; at < wanted.length; at += fetchedMax[table]) {
       const records = await this.#primary.call(batchCall(table, wanted.slice(at, at + fetchedMax[table])), this.#asking);
-      // A token that was made anew under its ID ends first, which frees its old secret.
+      // A token that was recreated under its ID ends first, which frees its old secret.
       for (const record of records) if (birthOf(unmatched.get(record.id)) === birthOf(record)) unmatched.delete(record.id);
       changed.push(...records);
     }

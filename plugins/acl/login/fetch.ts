@@ -17,7 +17,7 @@ const responseBytesMax = 1024 * 1024;
 
 interface JsonRequest {
   readonly url: string;
-  /** The authorities to trust, in PEM; "" for those of the machine. */
+  /** The CAs to trust, in PEM; "" for those of the machine. */
   readonly ca: string;
   readonly bearer?: string;
   /** Makes the request a POST. */

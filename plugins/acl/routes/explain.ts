@@ -1,5 +1,5 @@
 /**
- * Questions about the permissions of a token: Consul's authorize, and our own explain and suggest.
+ * Questions about a token's permissions: Consul's authorize, and our own explain and suggest.
  */
 import { resources } from "../../../core/agent/extension.ts";
 import { failedWith, messageOf, readJson } from "../../../core/plugin/mod.ts";

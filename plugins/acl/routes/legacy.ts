@@ -94,7 +94,7 @@ function secretIn({ rest }: HttpRequest): string {
   return rest;
 }
 
-/** Needs no right, because the path has the token's secret. */
+/** Needs no permission, because the path has the token's secret. */
 async function named(context: RouteContext, request: HttpRequest): Promise<AclResults["legacyList"]> {
   const { options, blocking } = readParameters(request, context.agent);
   const asked = { kind: "self", ...waitingOf(context, blocking) } as const;

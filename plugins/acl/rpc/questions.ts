@@ -1,6 +1,5 @@
 /**
- * Questions about the permissions of a token. ACL.Authorize is Consul's; the other methods are
- * ours.
+ * Questions about a token's permissions. ACL.Authorize is Consul's; the others are ours.
  */
 import { type Call, denialsPerTokenMax, Fields, type NamedHandler, readCall, type Value } from "../../../core/agent/extension.ts";
 import { type Permission, unreachable } from "../../../core/plugin/mod.ts";

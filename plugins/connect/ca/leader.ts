@@ -123,7 +123,7 @@ export class CaRoutine implements LeaderRoutine {
     return { root: { ...root, clusterId: answer.trustDomain.replace(/\..*/, "") }, index: meta.index };
   }
 
-  /** Undefined if the intermediate is missing, of another root, or past half of its life. */
+  /** Undefined if the intermediate is missing, of another root, or past half of its lifetime. */
   async #keptUnder(root: CaRoot, ca: CaRecord | undefined): Promise<Credential | undefined> {
     const { certificates, clock } = this.#options.provider.tools();
     if (ca?.root.id !== root.id || ca.root.clusterId !== root.clusterId || ca.intermediate === "") return undefined;

@@ -1,5 +1,5 @@
 /**
- * Keeps the authority's record. The primary datacenter makes its root at the first need, so an
+ * Keeps the CA's record. The primary datacenter makes its root at the first need, so an
  * agent that never uses Connect never loads the library for certificates.
  */
 import {
@@ -56,7 +56,7 @@ export class CaProvider {
     catalog.watches.watch([topics.ca], () => this.#onChange());
   }
 
-  /** Throws `rejected` if this server is no authority. */
+  /** Throws `rejected` if this server is no CA. */
   tools(): CaDependencies {
     const { certificates, clock, crypto, name } = this.#options.runtime;
     if (!this.#options.currentConfig().connect.isEnabled) throw rejected("Connect must be enabled in order to use this endpoint");

@@ -1,4 +1,4 @@
-/** Works out the authority's record after a change. Nothing here writes to the catalog. */
+/** Works out the CA's record after a change. Nothing here writes to the catalog. */
 import {
   type CaConfiguration,
   type CaFields,
@@ -38,7 +38,7 @@ const crossSignatureMin: Millis = 7 * 86_400_000;
 /** The oldest root goes early, because a rotation may be urgent and must not be refused. */
 const retiredMax = 16;
 
-/** An authority with a root of its own, and no past. Rejects with `rejected`. */
+/** A CA with a root of its own, and no past. Rejects with `rejected`. */
 export async function newCa(tools: CaDependencies, clusterId: string, configuration: CaConfiguration): Promise<CaFields> {
   const { cert, key } = await credentialFor(tools, clusterId, settingsOf(configuration)).catch((error: unknown) => {
     throw refusal(`error generating CA root certificate: ${messageOf(error)}`);
@@ -105,7 +105,7 @@ export async function rootOf(
   return { ...names, cert, intermediates: [], serial: String(BigInt(`0x0${serial.slice(-16)}`)), notBefore, notAfter, keyKind };
 }
 
-/** Each authority gets a subject of its own, because verifiers look an issuer up by it. */
+/** Each CA gets a subject of its own, because verifiers look an issuer up by it. */
 export function newAuthorityNames(
   { crypto }: CaDependencies,
   clusterId: string,

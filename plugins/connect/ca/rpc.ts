@@ -57,7 +57,7 @@ export interface Issued extends Validity {
   readonly index: LogIndex;
 }
 
-/** A client's certificate, and the authorities that it is to trust. All texts are PEM. */
+/** A client's certificate, and the CAs that it is to trust. All texts are PEM. */
 export interface Enrolment {
   readonly cert: string;
   readonly roots: Answers["caRoots"];
@@ -123,7 +123,7 @@ export function caMethods(ca: ServedCa): readonly RpcMethod[] {
   ];
 }
 
-/** The authority of the servers that `servers` reaches. */
+/** The CA of the servers that `servers` reaches. */
 export function remoteCa(servers: { call<Reply>(call: Call<Reply>, where?: Partial<ReadOptions>): Promise<Reply> }): CaApi {
   return {
     sign(request, where) {

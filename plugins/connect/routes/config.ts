@@ -54,7 +54,7 @@ export interface EntryView {
   delete(request: HttpRequest, name: string, index: LogIndex | undefined): Promise<boolean>;
 }
 
-/** Kinds after Consul 1.8, for Envoy or for peerings. Clients of today read them unasked. */
+/** Kinds after Consul 1.8, for Envoy or for peerings. Current clients read them unasked. */
 const laterKinds: ReadonlySet<string> = new Set(
   `api-gateway control-plane-request-limit exported-services file-system-certificate http-route inline-certificate
    jwt-provider mesh sameness-group tcp-route`.split(/\s+/),

@@ -1,4 +1,4 @@
-/** /v1/operator/raft/: lists the servers of the Raft cluster, removes one, and lets another lead. */
+/** /v1/operator/raft/: lists the Raft peers, removes one, and transfers leadership. */
 import { permissionsTo } from "../../../core/acl/operations.ts";
 import { admit, demandAll } from "../../../core/api/admit.ts";
 import { AgentError } from "../../../core/types/errors.ts";

@@ -16,7 +16,7 @@ export const unsupportedRoutes: readonly Route[] = ["states", "states/mesh-gatew
     textReply(501, "Federation states are not supported by this agent: join the datacenters directly, without mesh gateways"),
 }));
 
-/** Paths of the API that an optional plugin serves. One that ends in "/" stands for all below it. */
+/** API paths that an optional plugin serves. One that ends in "/" stands for all below it. */
 const optionalPaths: Readonly<Record<string, readonly string[]>> = {
   connect: ["/v1/connect/", "/v1/agent/connect/", "/v1/config", "/v1/config/", "/v1/discovery-chain/"],
   "join-codes": ["/v1/operator/invites", "/v1/operator/invites/"],

@@ -86,7 +86,7 @@ describe("the lock of a data directory", () => {
       const path = join(directory, "lock");
       const other = await openLivenessSocket(directory, nodeFileSystem);
       // The lock has our own process id, but another namespace and another start time. Without the
-      // beacon, it would count as left by an earlier process.
+      // liveness socket, it would count as left by an earlier process.
       await writeFile(path, `${process.pid} boot:1 pid:[1] ${other.name}\n`);
       await assert.rejects(take(path), { code: "storage-failed", message: new RegExp(`in use by process ${process.pid} `) });
       await other.close();
@@ -98,7 +98,7 @@ describe("the lock of a data directory", () => {
       assert.deepEqual(await readdir(directory), []);
     }));
 
-  it("names no beacon that is elsewhere", () =>
+  it("names no liveness socket that is elsewhere", () =>
     inTemporary(async (directory) => {
       const path = join(directory, "lock");
       await writeFile(join(directory, "precious"), "x");

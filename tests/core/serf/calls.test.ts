@@ -64,7 +64,7 @@ describe("a call", () => {
     [1, "unreached", 0],
     [3, "lost", 1],
   ] as const) {
-    it(`is ${kind} if the network fails after ${arrived} slips`, async () => {
+    it(`is ${kind} if the network fails after ${arrived} fragments`, async () => {
       const pair = new Pair();
       pair.delays = (count) => (count <= arrived ? [1] : []);
       assert.deepEqual([(await pair.call()).kind, pair.served.length], [kind, served]);

@@ -213,7 +213,7 @@ describe("enabling encryption member by member", () => {
     for (const [right, other] of all.slice(left).entries()) {
       const pair = [left, left + right].join();
       const understand = understanding.has(pair);
-      it(`${one}, and ${other}: ${understand ? "a pool" : "strangers"}`, async () => {
+      it(`${one}, and ${other}: ${understand ? "a pool" : "no pool"}`, async () => {
         const world = new VirtualWorld();
         const begin = (name: string, phase: Phase) => {
           const options: { keyring?: readonly Uint8Array[]; verifyIncoming?: boolean; verifyOutgoing?: boolean } = phases[phase];

@@ -1,6 +1,6 @@
 /**
- * Reads `raft/peers.json`, in which an operator names the cluster's servers after a majority of them
- * has been lost forever.
+ * Reads `raft/peers.json`, in which an operator names the cluster's servers after a majority of
+ * them has been lost forever.
  *
  *   [{ "id": "adf4…", "address": "10.1.0.1:8300", "non_voter": false }]     since Raft protocol 3
  *   ["10.1.0.1:8300"]                                                       before: servers by their addresses alone

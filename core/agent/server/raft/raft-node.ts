@@ -9,8 +9,8 @@
  *   other servers ◄──bytes──► core/peers ◄──► receive(), send: Raft's messages
  *
  * A single server (dev mode, -bootstrap) bootstraps itself at its first start. Any
- * other server waits until its cluster is bootstrapped (core/agent/bootstrap), or until a leader adds
- * it. Without a configuration, a Raft machine votes but never campaigns.
+ * other server waits until its cluster is bootstrapped (core/agent/bootstrap), or until a leader
+ * adds it. Without a configuration, a Raft machine votes but never campaigns.
  */
 import type { Command, CommandResult } from "../../../catalog/model/commands.ts";
 import type { AgentConfig } from "../../../config/config.ts";
@@ -141,8 +141,8 @@ export class RaftNode {
   }
 
   /**
-   * Writes the cluster's first configuration, and campaigns. Does nothing if there is data. Only one
-   * server of a cluster may do this.
+   * Writes the cluster's first configuration, and campaigns. Does nothing if there is data. Only
+   * one server of a cluster may do this.
    */
   bootstrap(servers: readonly RaftServer[]): void {
     this.#driver?.feed({ kind: "bootstrap", configuration: { servers } });

@@ -69,7 +69,7 @@ describe("intentions", () => {
   });
 
   for (const query of [matchOf("web"), { kind: "intentions" } as const])
-    it(`${query.kind}: a reader with few rights sleeps through other changes, and wakes at a removal`, async () => {
+    it(`${query.kind}: a reader with few permissions sleeps through other changes, and wakes at a removal`, async () => {
       const rig = filled();
       const { index } = (await rig.read("web", query)).meta;
       const waiting = rig.read("web", query, index);

@@ -3,7 +3,7 @@ import { decideBootstrap } from "../../../../core/agent/bootstrap/set.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { members } from "../described.ts";
 
-describe("founding", () => {
+describe("bootstrap", () => {
   const cases: readonly (readonly [string, string, Partial<{ self: string; hasData: boolean }>, string])[] = [
     ["one of three", "a:alive:expect=3", {}, "wait"],
     ["two of three", "a:alive:expect=3 b:alive:expect=3", {}, "wait"],
