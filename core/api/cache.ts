@@ -1,4 +1,6 @@
-/** Answers that an agent keeps in memory, for callers that accept an old one (docs/guides/cache.md). */
+/**
+ * Answers that an agent keeps in memory, for callers that accept an old one (docs/guides/cache.md).
+ */
 import type { Answers, QueryKind, QueryOf } from "../catalog/model/queries.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Blocking, ReadMeta, ReadOptions, Shared, SharedRead } from "./store.ts";

@@ -6,7 +6,8 @@
  *   it sends a write to the agent's address, without seeing the answer      ─► the rule for Origin
  *
  * Both rules rest on headers that a page can neither forge nor remove. Other programs can say any
- * Host and Origin, so refusing them would protect nothing. docs/guides/origins.md has the whole table.
+ * Host and Origin, so refusing them would protect nothing. docs/guides/origins.md has the whole
+ * table.
  */
 import type { AgentConfig } from "../../core/config/config.ts";
 import { parseIp } from "../../core/go/ip.ts";

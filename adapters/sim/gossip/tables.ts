@@ -1,6 +1,6 @@
 /**
- * The experiments as tables: in full size for docs/internals/gossip-simulation.md, and in a small size for
- * tests.
+ * The experiments as tables: in full size for docs/internals/gossip-simulation.md, and in a small
+ * size for tests.
  */
 import type { Millis } from "../../../core/types/ids.ts";
 import {
