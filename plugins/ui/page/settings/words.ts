@@ -82,7 +82,7 @@ export const t = words(
     remove: "移除",
     cancel: "取消",
     about: "关于",
-    privacy: "Proconsul 控制台的设置保存在此浏览器中，且只与其代理通信。",
+    privacy: "Proconsul Web UI 的设置保存在此浏览器中，且只与其代理通信。",
     agent: ({ name, version }) => `代理为 ${name}，版本 ${version}。`,
   },
 );

@@ -86,7 +86,7 @@ export const t = words(
     follower: "响应来自跟随者。",
     unheard: (age) => `它已有 ${age}未收到领导者的消息。`,
     noServer: (name) => `代理无法连接 ${name} 的任何服务器。`,
-    unbuilt: "控制台不提供 Intentions 页面",
+    unbuilt: "此 Web UI 不提供 Intentions 页面",
     noPage: "此地址没有对应的页面",
     reload: "重新加载页面",
   },
