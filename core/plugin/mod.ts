@@ -3,7 +3,7 @@
  *
  * A plugin is an object of type {@link Plugin}. Its `setup` receives the agent ({@link AgentApi})
  * and the ports of the runtime ({@link Runtime}). There it adds to other plugins, for example a
- * route to `httpRoutes` of `proconsul/http`. tests/examples has plugins to start from.
+ * route to `httpRoutes` of `proconsul/http`. examples/plugins has plugins to start from.
  */
 
 // Plugins, their extension points and hooks.

@@ -34,7 +34,7 @@ export const gates = {
     "prose fits 100 columns and names its subject": () => search(prose(), unclearComments, plantedComment),
     "no retired word is used": () => search([...program(), ...documents()], retiredWords, plantedWord),
     "nothing outside the project is named": () => search(everything(), foreignText, plantedForeignText),
-    "examples import the package by name": () => search(sources(["tests/examples"]), importsByPath, plantedPath),
+    "examples import the package by name": () => search(sources(["examples"], /\.(?:ts|m?js)$/), importsByPath, plantedPath),
     "paths in comments and documents exist": () => search(prose(), missingPaths, plantedMissingPath),
     "the core has few folders, each with few files": () => crowdedFolders(sources(["core"], /\.ts$/).map(({ file }) => file)),
     "ARCHITECTURE.md shows the real layers": () => search([read("ARCHITECTURE.md")], wrongLayers, plantedDiagram),

@@ -21,6 +21,11 @@ const rows = [
   { files: /^(?:interop|targets)\//, once: "all" },
   { files: /^console\//, once: "all" },
 
+  { files: /^docs\/translations$/, once: "default" },
+  { files: /^docs\/guides$/, once: "long" },
+  { files: /^docs\/tutorial$/, once: "all", everywhere: "long" },
+  { files: /^docs\//, once: "all" },
+
   // How a runtime handles sockets, files and signals matters to these.
   { files: /^clusters\/crashes$/, once: "all", everywhere: "all" },
   { files: /^clusters\/(?:pauses|disks)$/, once: "all", everywhere: "long" },
@@ -62,11 +67,11 @@ const rows = [
   },
   // It needs dnsmasq.
   { files: /^plugins\/auto-join\/anywhere\/srv-and-dns$/, once: "all", everywhere: "long" },
-  { files: /^(?:core|plugins|examples|bench)\//, once: "default", everywhere: "long" },
+  { files: /^(?:core|plugins|library|examples|bench)\//, once: "default", everywhere: "long" },
 ];
 
 /** These tests run on Node, and start `consul` on the job's runtime. All others run on it. */
-const drivenByNode = /^(?:program|clusters|interop|console|targets)\//;
+const drivenByNode = /^(?:program|clusters|interop|console|targets)\/|^docs\/(?!translations)/;
 
 /** These tests create network interfaces, or need a fixed address. Others must not see either. */
 const ownNetwork = /^(?:clusters\/partition|program\/(?:mdns|data-format))$/;

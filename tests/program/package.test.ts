@@ -10,6 +10,7 @@ import { after, before } from "node:test";
 import { build } from "esbuild";
 import { eventually, startPeer } from "../interop/peers.ts";
 import { createAgent } from "../support/embedded.ts";
+import { Page } from "../support/listings.ts";
 import { startMesh } from "../support/mesh.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { assertIgnored, plantIn } from "../support/planted-folder.ts";
@@ -109,9 +110,10 @@ for (const agent of [client, server, first]) await agent.stop();`;
     assert.equal(code, 0, stderr);
   });
 
-  it("has the types for the guide's plugin in TypeScript, and loads it", async () => {
-    writeFileSync(join(app, "racks.ts"), examples("docs/guides/plugins.md")[0] as string, { mode: 0o644 });
-    compile("racks.ts", ...nodeTypes);
+  it("has the types for the guide's plugins in TypeScript, and loads one", async () => {
+    const guide = new Page("docs/guides/plugins.md");
+    for (const file of ["racks.ts", "census.ts"]) writeFileSync(join(app, file), guide.take(file), { mode: 0o644 });
+    compile("racks.ts", "census.ts", ...nodeTypes);
     const { stdout, stderr } = await start(program, "node_modules/.bin/consul", "discover", "-plugin=racks.ts", "racks");
     assert.match(stdout, /The rack to join/, stderr);
   });

@@ -1,13 +1,14 @@
 /** Plugins as a user writes and loads them: the guide, the scaffold, faulty ones. */
-import { chmodSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { chmodSync, cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { Page, stepsOf } from "../support/listings.ts";
 import { consulPath, root, run, RunningAgent, runtimeProgram, temporaryFolder } from "../support/program.ts";
 
 const runtime = process.env["CONSUL_RUNTIME"] ?? "node";
 const binary = runtimeProgram(runtime);
-const guide = readFileSync(join(root, "docs/guides/plugins.md"), "utf8");
+const guide = new Page("docs/guides/plugins.md");
 
 /** Returns a folder with these files, and a shell in it that knows `consul`. */
 function folderWith(files: Readonly<Record<string, string>>) {
@@ -19,21 +20,16 @@ function folderWith(files: Readonly<Record<string, string>>) {
   return { cwd, sh: (line: string) => run("sh", ["-ec", line], { cwd, env }) };
 }
 
-function filesOf(page: string): Record<string, string> {
-  return Object.fromEntries(
-    [...page.matchAll(/Save this as `(.+?)`.*?```\w+\n(.*?)```/gs)].map(([, name, text]) => [name, text]),
-  );
-}
+const filesOf = (...names: readonly string[]) => Object.fromEntries(names.map((name) => [name, guide.take(name)]));
 
 async function followGuide(): Promise<void> {
   await using first = await createAgent({ config: { node_name: "first" } });
-  const page = guide.replaceAll("127.0.0.1:8301", first.joinAddress!);
-  const { cwd, sh } = folderWith(filesOf(page));
-  const sessions = [...page.matchAll(/```console\n((?:\$ .*\n)+)([^`]*)```/g)];
-  assert.equal(sessions.length, 2);
-  for (const [, typed = "", printed] of sessions) {
-    const { stdout, stderr } = await sh(typed.replaceAll("$ consul", `"${consulPath}"`).replaceAll("$ ", ""));
-    assert.equal(stdout, printed, stderr);
+  const here = (text: string) => text.replaceAll("127.0.0.1:8301", first.joinAddress!);
+  const files = Object.entries(filesOf("seeds.mjs", "agent.hcl", "racks.ts", "racks.hcl"));
+  const { cwd, sh } = folderWith(Object.fromEntries(files.map(([name, text]) => [name, here(text)])));
+  for (const { command, output } of ["$ consul discover", "$ consul validate"].flatMap((text) => stepsOf(guide.listing(text)))) {
+    const { stdout, stderr } = await sh(here(command));
+    assert.equal(stdout, here(output), stderr);
   }
   const command = join(cwd, "here");
   writeFileSync(command, `#!/bin/sh\ncd "${cwd}" && exec "${consulPath}" "$@"\n`, { mode: 0o755 });
@@ -48,9 +44,44 @@ async function followGuide(): Promise<void> {
   }
 }
 
-describe("plugins of one's own", () => {
-  it("work as the guide says", followGuide);
+describe("the guide to plugins", () => {
+  it("finds agents, and adds settings and a route", followGuide);
 
+  it("serves a Hono app, and puts middleware around the API", async (test) => {
+    const { cwd } = folderWith(filesOf("greeter.ts"));
+    cpSync(join(root, "node_modules/hono"), join(cwd, "node_modules/hono"), { recursive: true });
+    const agent = await RunningAgent.start({ cwd, args: ["-dev", "-plugin=greeter.ts"] });
+    test.after(() => agent.stop());
+    assert.equal((await agent.request("GET", "/v1/greet/Ada")).body, "Hello, Ada");
+    const { headers } = await agent.request("GET", "/v1/kv/a", undefined, { Origin: "https://example.com" });
+    assert.equal(headers["access-control-allow-origin"], "https://example.com");
+  });
+
+  it("works at the leader, between agents, and in blocking queries", async (test) => {
+    const { cwd } = folderWith(filesOf("census.ts"));
+    const start = async (...args: readonly string[]) => {
+      const agent = await RunningAgent.start({ cwd, args: [...args, "-plugin=census.ts"], ready: /Synced node info/ });
+      test.after(() => agent.stop());
+      return agent;
+    };
+    const server = await start("-dev", "-node=server");
+    const client = await start("-node=client", "-bind=127.0.0.1", "-data-dir=data", `-join=127.0.0.1:${server.ports.serfLan}`);
+    const read = async (path: string) => (await client.request("GET", path)).body;
+    assert.equal(await read("/v1/kv/census/leader?raw"), "server");
+    assert.equal(await read("/v1/census/server"), "server");
+    assert.equal((await server.request("GET", "/v1/census/server")).body, "server");
+
+    const before = await client.request("GET", "/v1/census/services");
+    assert.equal(before.body, "1");
+    const waiting = read(`/v1/census/services?index=${before.headers["x-consul-index"]}`);
+    await server.request("PUT", "/v1/agent/service/register", '{"Name": "web"}');
+    assert.equal(await waiting, "2");
+  });
+
+  it("has no listing that was not run", () => guide.assertAllTaken());
+});
+
+describe("plugins of one's own", () => {
   it("are written by `plugin new` with a test, and serve `consul join`", async () => {
     const { sh } = folderWith({});
     const { stdout } = await sh("consul plugin new join my-seeds");
@@ -76,7 +107,7 @@ describe("plugins of one's own", () => {
   });
 
   it("are not run by `validate` unless it is asked to", async () => {
-    const { sh } = folderWith({ ...filesOf(guide), "seeds.mjs": 'console.log("has run")' });
+    const { sh } = folderWith({ ...filesOf("agent.hcl"), "seeds.mjs": 'console.log("has run")' });
     const { stdout, stderr } = await sh("consul validate agent.hcl");
     assert.equal(stdout, "Configuration is valid!\n");
     assert.match(stderr, /plugins were not checked. -load-plugins/);
@@ -84,7 +115,7 @@ describe("plugins of one's own", () => {
   });
 
   it("fail `validate` if they are broken, and the start if others may write to them", async () => {
-    const { cwd, sh } = folderWith({ ...filesOf(guide), "seeds.mjs": "export default 7" });
+    const { cwd, sh } = folderWith({ ...filesOf("agent.hcl"), "seeds.mjs": "export default 7" });
     const validated = await sh("consul validate -load-plugins agent.hcl");
     assert.match(validated.stderr, /validation failed: plugin .*seeds.mjs: A plugin is either/);
     chmodSync(join(cwd, "seeds.mjs"), 0o666);

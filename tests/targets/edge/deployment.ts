@@ -1,4 +1,4 @@
-/** The project in docs/edge-example, bundled as Wrangler does it, and run in workerd. */
+/** The project in examples/worker, bundled as Wrangler does it, and run in workerd. */
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
@@ -12,7 +12,7 @@ import { bundleForWeb } from "../web/bundle.ts";
 export const token = "a-token-of-enough-length";
 
 const project = temporaryFolder();
-cpSync(join(root, "docs/edge-example"), project, { recursive: true });
+cpSync(join(root, "examples/worker"), project, { recursive: true });
 mkdirSync(join(project, "node_modules"));
 symlinkSync(root, join(project, "node_modules/proconsul"));
 const wrangler = parse(readFileSync(join(project, "wrangler.jsonc"), "utf8"));

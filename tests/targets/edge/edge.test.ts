@@ -117,13 +117,6 @@ describe("the example project in workerd", () => {
 });
 
 describe("other Workers", () => {
-  it("the README's Worker stores a key", async (test) => {
-    const listing = /```js\n(import \{ forward \}.*?)```/s.exec(readFileSync(join(root, "README.md"), "utf8"))?.[1];
-    const { consul } = await deploy(test, await bundleWorker(listing ?? ""));
-    await consul("kv", "put", "greeting", "hello");
-    assert.equal(await consul("kv", "get", "greeting"), "hello\n");
-  });
-
   it("a subclass adds a route, as the documentation lists it", async (test) => {
     const listing = /```js\n(.*?)```/s.exec(readFileSync(join(root, "docs/guides/edge.md"), "utf8"))?.[1];
     const edge = await deploy(test, await bundleWorker(`${listing}export { default } from "./worker.js";`));

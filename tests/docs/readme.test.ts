@@ -1,26 +1,23 @@
-/**
- * The commands of the README, with loopback addresses for its machines. The tests of the npm
- * package and of the edge run its other listings.
- */
-import { readFileSync, writeFileSync } from "node:fs";
+/** Every listing of the README, with loopback addresses for its machines. */
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { Page } from "../support/listings.ts";
 import { ownPortRange } from "../support/port-range.ts";
 import { insist } from "../support/wait-limit.ts";
 import { missingProgram, needsDig, RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
+import { bundleWorker, deploy } from "../targets/edge/deployment.ts";
 
-const readme = readFileSync(join(root, "README.md"), "utf8");
+const readme = new Page("README.md");
 const { network } = await ownPortRange();
 
 /** The listing that contains `text`, with its continued lines joined. */
 function listing(text: string): string {
-  const found = [...readme.matchAll(/```\w+\n(.*?)```/gs)].find(([, code]) => code?.includes(text))?.[1];
-  assert.ok(found !== undefined, `no listing of the README contains ${text}`);
-  return found.replaceAll("\\\n", "");
+  return readme.take(text).replaceAll("\\\n", "");
 }
 
 /** The arguments after `consul agent`. */
@@ -36,10 +33,8 @@ async function serveJson(test: TestContext, body: unknown): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-describe("the README", () => {
-  it("registers a service, fails its check, stores a key and takes a lock", {
-    skip: needsDig.skip || missingProgram("curl", "curl"),
-  }, async (test) => {
+describe("the README", { skip: needsDig.skip || missingProgram("curl", "curl") }, () => {
+  it("registers a service, fails its check, stores a key and takes a lock", async (test) => {
     const agent = await RunningAgent.start();
     test.after(() => agent.stop());
     const address = `127.0.0.1:${agent.ports.http}`;
@@ -98,4 +93,31 @@ describe("the README", () => {
     test.after(() => agent.stop());
     assert.match((await agent.consul(["members"])).stdout, /^listed .* alive +server/m);
   });
+
+  it("embeds an agent, which prints what the comment says", async () => {
+    const cwd = temporaryFolder();
+    const program = listing("createAgent()");
+    mkdirSync(join(cwd, "node_modules"));
+    symlinkSync(root, join(cwd, "node_modules/proconsul"));
+    writeFileSync(join(cwd, "app.mjs"), program);
+    const { code, stdout, stderr } = await run(process.execPath, ["app.mjs"], { cwd });
+    assert.equal(stdout, /console\.log.* \/\/ (.*\n)/.exec(program)?.[1], stderr);
+    assert.equal(code, 0, stderr);
+  });
+
+  it("has a Worker that stores a key", async (test) => {
+    const { consul } = await deploy(test, await bundleWorker(listing("proconsul/edge")));
+    await consul("kv", "put", "greeting", "hello");
+    assert.equal(await consul("kv", "get", "greeting"), "hello\n");
+  });
+
+  it("installs a single executable", async () => {
+    const folder = temporaryFolder();
+    const command = listing("scripts/executable").replace("sudo ", "").replace("/usr/local/bin", folder);
+    const { code, stderr } = await run("sh", ["-ec", command], { cwd: root });
+    assert.equal(code, 0, stderr);
+    assert.match((await run(join(folder, "consul"), ["version"])).stdout, /^Proconsul v/m);
+  });
+
+  it("has no listing that was not run", () => readme.assertAllTaken());
 });

@@ -1,10 +1,7 @@
 /**
- * A plugin with settings and a life of its own: it keeps a key up to date while the agent runs, and
- * an HTTP route refuses what it does not know.
+ * A plugin with settings of its own. It writes a key when the agent starts and stops, and when its
+ * HTTP route is called.
  */
-import assert from "node:assert/strict";
-import { test } from "node:test";
-import { createAgent } from "proconsul";
 import { httpRoutes } from "proconsul/http";
 import { AgentError, type Plugin, text, utf8 } from "proconsul/plugin";
 
@@ -19,7 +16,7 @@ function parseSettings(section: unknown): Settings {
   throw new AgentError("config-invalid", { message: "heartbeat.key must be the name of a key" });
 }
 
-const heartbeat: Plugin<Settings> = {
+export const heartbeat: Plugin<Settings> = {
   name: "heartbeat",
   config: { key: "heartbeat", schema: { parse: parseSettings } },
   setup({ agent, config, extend, hooks, logger }) {
@@ -47,28 +44,3 @@ const heartbeat: Plugin<Settings> = {
     };
   },
 };
-
-test("a plugin reads its section of the configuration, starts, answers and stops", async () => {
-  const log: string[] = [];
-  const agent = await createAgent({
-    listen: "none",
-    plugins: [heartbeat],
-    config: { heartbeat: { key: "pulse" } },
-    log: (line) => log.push(line),
-  });
-  const pulse = async (): Promise<string> => (await agent.fetch("/v1/kv/pulse?raw")).text();
-  assert.equal(await pulse(), "started");
-  assert.equal((await agent.fetch("/v1/heartbeat", { method: "PUT", body: "well" })).status, 204);
-  assert.equal(await pulse(), "well");
-  const refused = await agent.fetch("/v1/heartbeat", { method: "PUT" });
-  assert.deepEqual([refused.status, await refused.text()], [400, "Say something"]);
-  await agent.stop();
-  assert.ok(log.some((line) => line.includes("the last beat is written")));
-});
-
-test("an agent does not start with a setting that the plugin refuses", async () => {
-  const config = { heartbeat: { key: 7 } };
-  await assert.rejects(createAgent({ listen: "none", plugins: [heartbeat], config }), (error) => {
-    return error instanceof AgentError && error.code === "config-invalid";
-  });
-});

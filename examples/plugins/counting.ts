@@ -1,12 +1,9 @@
 /** A plugin that adds a route to the HTTP API and reads the catalog. */
-import assert from "node:assert/strict";
-import { test } from "node:test";
-import { createAgent } from "proconsul";
 import { httpRoutes } from "proconsul/http";
 import type { Plugin } from "proconsul/plugin";
 
 /** GET /v1/count/NAME counts the healthy instances of a service. */
-const counting: Plugin = {
+export const counting: Plugin = {
   name: "counting",
   setup({ agent, extend }) {
     extend(httpRoutes, {
@@ -20,11 +17,3 @@ const counting: Plugin = {
     });
   },
 };
-
-test("a plugin answers under a path of its own", async () => {
-  await using agent = await createAgent({ listen: "none", plugins: [counting] });
-  const count = async (service: string) => (await agent.fetch(`/v1/count/${service}`)).json();
-  assert.deepEqual(await count("consul"), { service: "consul", healthy: 1 });
-  assert.deepEqual(await count("nothing"), { service: "nothing", healthy: 0 });
-  assert.equal((await agent.fetch("/v1/count/consul", { method: "POST" })).status, 405);
-});

@@ -1,0 +1,15 @@
+/** The parts of the guides that a reader follows on one machine. */
+import { assert, describe, it } from "../support/harness.ts";
+import { listingsOf } from "../support/listings.ts";
+import { missingTerminal, openTerminal } from "../support/terminal.ts";
+
+describe("the console listings print what the page shows", { skip: missingTerminal() }, () => {
+  for (const guide of ["services", "health-checks", "dns", "kv", "sessions", "secure-cluster"])
+    it(`in ${guide}.md`, async (test) => {
+      const listings = listingsOf(`docs/guides/${guide}.md`).filter(({ language, file }) => language === "console" || file);
+      assert.notEqual(listings.length, 0);
+      const terminal = await openTerminal(test);
+      await terminal.type('alias consul="$PWD/scripts/consul"; cd "$(mktemp -d)"');
+      for (const listing of listings) await terminal.follow(listing);
+    });
+});
