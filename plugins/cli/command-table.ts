@@ -73,7 +73,7 @@ const rows: readonly (readonly [path: string, synopsis: string, does: Entry["doe
   ["acl auth-method list", "List auth methods", authMethod("list")],
   ["acl auth-method read", "Show an auth method", authMethod("read")],
   ["acl auth-method update", "Change an auth method", authMethod("update")],
-  ["acl binding-rule", "What a login through an auth method may do", "group"],
+  ["acl binding-rule", "Rules that give permissions to a login", "group"],
   ["acl binding-rule create", "Create a binding rule", bindingRule("create")],
   ["acl binding-rule delete", "Delete a binding rule", bindingRule("delete")],
   ["acl binding-rule list", "List binding rules", bindingRule("list")],

@@ -21,7 +21,7 @@ by a key of the KV store.`,
     { purpose: "Tell only agents with a web service in production", line: "consul event -name=deploy -service=^web -tag=^prod$" },
   ],
   flags: {
-    name: textFlag("What happened. Whoever watches events chooses by it."),
+    name: textFlag("The name of the event, by which watches select it."),
     ...filterFlags,
     ...clientFlags,
   },

@@ -15,7 +15,7 @@ only one. Stop the agent then, without leaving, and it takes its place again whe
   examples: [{ purpose: "Stop the local agent for good", line: "consul leave" }],
   flags: {
     force: switchFlag(
-      "Leave even where the other servers cannot go on without this one. What the datacenter keeps is then lost to them.",
+      "Leave even where the other servers cannot go on without this one. The datacenter's data is then lost to them.",
     ),
     ...clientFlags,
   },

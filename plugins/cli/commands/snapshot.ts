@@ -99,8 +99,8 @@ agent. Snapshots of the original Consul can be inspected as well.`,
 const restore = defineCommand({
   usage: "consul snapshot restore [options] FILE",
   description: `
-Replaces all keys, nodes, services, checks and sessions of the servers by those in FILE, on every server and for good. What
-was there is lost: save it first. The file is verified as a whole before anything is changed.
+Replaces all keys, nodes, services, checks and sessions of the servers by those in FILE, on every server and for good. The
+current state is lost: save it first. The file is verified as a whole before anything is changed.
 
 Agents bring what they registered back by themselves. Blocking queries return, and what is written from then on gets indexes
 above all in the snapshot.

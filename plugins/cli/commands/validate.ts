@@ -7,7 +7,7 @@ export const command = defineCommand({
   usage: "consul validate [options] FILE_OR_DIRECTORY...",
   description: `
 Checks configuration files together, as one agent would read them: their syntax, that every key exists and has a value of
-its type, and that the values fit one another. What only shows when an agent starts, such as a port that is taken, is not
+its type, and that the values fit one another. Faults that show only at the start, such as a port that is taken, are not
 checked. Files that only hold services or checks need the others beside them.
 
 Plugins and their blocks are checked only with -load-plugins, because that runs their code as you. They are not started.`,

@@ -44,8 +44,8 @@ export const command = defineCommand({
   usage: "consul watch [options] [child...]",
   description: `
 Watches a part of the state. Without a child, prints it as JSON and ends. With one, runs the child now and after each
-change, with the JSON on its standard input and the index in CONSUL_INDEX, until interrupted or until the child fails. What
-the child prints is shown when it ends.
+change, with the JSON on its standard input and the index in CONSUL_INDEX, until interrupted or until the child fails. The
+child's output is shown when it ends.
 
 With -type=changes, the child gets a list of changes, each with the record before and after. No change is left out or
 repeated, however slow the child is. If the servers have forgotten some, the list has a reset and the whole state.`,
