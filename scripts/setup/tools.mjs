@@ -1,0 +1,21 @@
+// Installs the tools that few people need, each on its first use and apart from node_modules.
+import { copyFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { withLock } from "./lock.mjs";
+import { findProgram, root, run } from "./process.mjs";
+
+/** Installs the packages that scripts/toolchain/NAME pins. Resolves with their project's folder. */
+export function installTool(name) {
+  const [pinned, home] = ["scripts/toolchain", ".toolchain"].map((folder) => join(root, folder, name));
+  const [lock, stamp] = [join(pinned, "package-lock.json"), join(home, ".installed")];
+  return withLock(`tool-${name}`, () => {
+    if (existsSync(stamp) && readFileSync(stamp).equals(readFileSync(lock))) return home;
+    if (findProgram("npm") === undefined) throw new Error(`${name} is missing; install npm, which can download it`);
+    console.error(`consul: downloading ${name} into ${home}...`);
+    mkdirSync(home, { recursive: true });
+    for (const file of ["package.json", "package-lock.json"]) copyFileSync(join(pinned, file), join(home, file));
+    run("npm", ["ci", "--no-audit", "--no-fund", "--prefix", home], { cwd: home });
+    copyFileSync(lock, stamp);
+    return home;
+  });
+}
