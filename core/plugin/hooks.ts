@@ -12,12 +12,17 @@ export interface HookTypes {
    * All listeners are called. If one throws, the error is logged and the others are still called.
    */
   notify: {
+    /** A member of this datacenter has joined or come back, or its tags have changed. */
     memberJoined: Member;
+    /** Gossip has declared a member of this datacenter failed. */
     memberFailed: Member;
+    /** A member has left this datacenter. */
     memberLeft: Member;
+    /** The agent has learned of a new leader, or that there is none. */
     leaderChanged: { readonly leader: string | undefined };
     /** An event of `consul event` or `consul exec` whose filters select this agent. */
     userEvent: UserEvent;
+    /** The configuration that is in force after a reload. */
     configReloaded: AgentConfig;
     /** Sent before anything stops, while the store still answers. */
     agentStopping: Readonly<Record<string, never>>;
@@ -27,6 +32,7 @@ export interface HookTypes {
    * throwing an `AgentError`.
    */
   filter: {
+    /** A service from the API or from a file, before this agent registers it. */
     registerService: ServiceDefinition;
     /** The configuration that a reload has read, before any of it is applied. */
     reloadConfig: AgentConfig;

@@ -21,7 +21,7 @@ export interface RpcMethod {
   readonly handle: RpcHandler;
 }
 
-/** Client agents ignore this point, and the next two. */
+/** Adds a method to the server port. Client agents ignore this point. */
 export const rpcMethods: ExtensionPoint<RpcMethod> = {
   name: "server.rpc-methods",
   check({ name, needs, handle }) {
@@ -47,6 +47,7 @@ export interface LeaderRoutine {
   stop?(): void;
 }
 
+/** Adds work that only the leader does. Client agents ignore this point. */
 export const leaderRoutines: ExtensionPoint<LeaderRoutine> = {
   name: "server.leader-routines",
   check(routine) {
@@ -65,6 +66,7 @@ export interface QueryPrerequisite {
   prepare(): Promise<void>;
 }
 
+/** Makes queries wait until the catalog has what they need. Client agents ignore this point. */
 export const queryPrerequisites: ExtensionPoint<QueryPrerequisite> = { name: "server.query-prerequisites" };
 
 /**

@@ -55,7 +55,7 @@ export interface DiscoveryContext {
   readonly agent?: AgentApi;
 }
 
-/** A provider that a plugin adds replaces ours of the same name. */
+/** Adds a provider for auto-join. It replaces a built-in one of the same name. */
 export const discoveryProviders: ExtensionPoint<DiscoveryProvider> = {
   name: "discovery",
   check({ name, discover }) {

@@ -44,7 +44,7 @@ export interface ConnectApi {
   readonly leafCertificates: Pick<LeafCertificates, "read">;
 }
 
-/** This plugin extends the point, so that other plugins can get certificates. */
+/** The Connect plugin extends this point, so that other plugins can get certificates. */
 export const connectApi: ExtensionPoint<ConnectApi> = { name: "connect.api" };
 
 export const connectPlugin: Plugin = {

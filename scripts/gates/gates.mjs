@@ -40,6 +40,12 @@ export const gates = {
     "ARCHITECTURE.md shows the real layers": () => search([read("ARCHITECTURE.md")], wrongLayers, plantedDiagram),
     "short subjects of commits": longSubjects,
   },
+  reference: {
+    "the pages on configuration, commands and metrics are current": () => staleReference("agent"),
+  },
+  library: {
+    "the pages on the library are current": () => staleReference("library"),
+  },
   imports: {
     "imports go down, and folders form no circle": async () =>
       run([await runtimePath("node"), depcruise, "--config", "scripts/imports.cjs", "core", "adapters", "plugins"]),
@@ -58,6 +64,8 @@ export const gates = {
     },
   },
 };
+
+const staleReference = async (part) => (await import("../docs/reference.mjs")).staleFiles(part);
 
 function run([command, ...args]) {
   const { status, error, stdout, stderr } = spawnSync(command, args, { encoding: "utf8" });

@@ -79,7 +79,7 @@ const ownNetwork = /^(?:clusters\/partition|program\/(?:mdns|data-format))$/;
 /** These tests also run with single executables. They cover what such a file could lack. */
 const ofExecutables = /^program\/(?:server|plugins|console-page|process)$/;
 
-const defaultGates = ["types", "lint", "style"];
+const defaultGates = ["types", "lint", "style", "reference"];
 
 /**
  * Returns the jobs of a run. A job has `title`, `runtime` and either `gate`, the name of a static

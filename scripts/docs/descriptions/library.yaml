@@ -1,0 +1,20 @@
+# The entries of package.json, in the format of keys.yaml. A declaration that several entries export
+# is shown with the first of them.
+
+For applications:
+  proconsul: Starts an agent, or a whole cluster for a test, in your own process.
+  proconsul/client: A client of the HTTP API, which works with any Consul. On Node, Bun and Deno it also
+    connects to and serves other services with mutual TLS.
+  proconsul/web: Starts a server without sockets, in a browser or under workerd.
+  proconsul/edge: Runs a server in a Durable Object of Cloudflare Workers.
+  proconsul/plugins: The optional features that run on every runtime, to choose from at the edge.
+  proconsul/rendezvous: The rendezvous server as a fetch handler, which needs only web APIs.
+  proconsul/rendezvous/disk: Stores the data of a rendezvous server in a directory.
+  proconsul/sim: Simulates a group of servers with faults, deterministically from one seed.
+
+For plugins:
+  proconsul/plugin: The types of a plugin, of the agent that it extends, and of the runtime's ports.
+  proconsul/discovery: Adds a provider for auto-join.
+  proconsul/http: Adds routes and middleware to the HTTP API.
+  proconsul/server: Adds RPC methods and routines of the leader. This entry is unstable, and any release
+    may change it. Only its extension points are shown in full; its other exports are listed by name.

@@ -1,0 +1,174 @@
+# The meaning of each metric that the code creates, under its heading in docs/reference/metrics.md.
+# The format is that of keys.yaml. A part of a name that varies is written as the name of its
+# variable in the code, in angle brackets.
+
+The agent:
+  version: Always 1. The labels give the reported release of Consul and the version of Proconsul.
+  runtime.alloc_bytes: The bytes in use on the JavaScript heap.
+  runtime.sys_bytes: The resident memory of the process, in bytes.
+  checks.waiting: The health checks that are due, and wait because too many others are running.
+  cache.hit: Reads that the agent's cache answered with an entry that it had.
+  cache.miss: Reads for which the agent's cache had to fetch the answer.
+  agent.tls.<name>.expiry: The seconds until a certificate expires. `agent.tls.cert.expiry` is about the
+    agent's own, and `agent.tls.ca.expiry` about the first of its authorities to expire. If HTTPS has
+    other files, `agent.tls.https_cert.expiry` and `agent.tls.https_ca.expiry` are about those.
+  client.rpc: Requests that this agent has made to the servers' state.
+  client.rpc.exceeded: Requests that were refused because of `limits.rpc_rate`.
+  client.rpc.failed: Calls of a client agent that got no answer from the server in the label.
+
+HTTP:
+  http.<method>.<route>: The time to answer a request, including the wait of a blocking query. In the
+    route, dots replace slashes and `_` stands for the rest of the path, as in `http.GET.v1.kv._`.
+  client.api.<call>: Requests to the catalog's routes. The calls are `catalog_register`,
+    `catalog_deregister`, `catalog_datacenters`, `catalog_nodes`, `catalog_services`,
+    `catalog_service_nodes`, `catalog_connect_service_nodes` and `catalog_node_services`.
+  client.api.success.<outcome>: Those requests that got a status below 400, by call.
+    `catalog_connect_service_nodes` is counted as `catalog_service_nodes`.
+  client.rpc.error.<outcome>: Those requests that got a status of 500 or above, by call, except for
+    `catalog_nodes`.
+
+DNS:
+  dns.domain_query: The time to answer a question about the agent's domain.
+  dns.ptr_query: The time to answer a reverse lookup.
+  dns.stale_queries: Lookups whose server had had no contact with the leader for more than 5 seconds.
+  dns.queries_dropped: Questions that were dropped because too many others were waiting.
+  dns.connections_refused: TCP connections that were refused because too many were open.
+  dns.recursions_refused: Questions that were not forwarded to a recursor because too many others were
+    under way.
+
+Servers:
+  server.isLeader: 1 on the leader, and 0 on other servers.
+  autopilot.healthy: 1 if all servers are healthy, and otherwise 0. The leader reports it.
+  autopilot.failure_tolerance: The number of voters that can fail without the loss of the quorum. The
+    leader reports it.
+  members.servers: The servers among the gossip members of the datacenter, whatever their status.
+  members.clients: The client agents among the gossip members of the datacenter, whatever their status.
+  memory.used_bytes: The memory that counts against `memory.limit_bytes`.
+  memory.limit_bytes: The server's budget for its heap or for all its memory, whichever is closer to
+    being used up.
+  memory.refused_writes: Writes that were refused because the state has no room to grow.
+  state.nodes: The nodes in the catalog.
+  state.services: The different names of services in the catalog.
+  state.service_instances: The service instances in the catalog.
+  state.kv_entries: The keys in the key-value store.
+  state.changes: The changes that are kept for `/v1/changes`.
+  state.changes_bytes: The size of those changes.
+  state.kv_history_bytes: The size of the earlier versions of keys.
+  leader.barrier: The time that a new leader takes to commit its first entry and apply all earlier ones.
+  leader.reconcile: The time that the leader takes to compare all gossip members with the catalog.
+  leader.reconcileMember: The time that the leader takes to bring the catalog up to date with one member.
+  leader.reapTombstones: The time that the leader takes to remove the tombstones of deleted keys.
+  session_ttl.active: The sessions whose TTL this server is timing. Only the leader times them.
+  session_ttl.invalidate: The time to destroy a session whose TTL has ended.
+
+Requests to servers:
+  rpc.accept_conn: Connections that the server port has accepted.
+  rpc.raft_handoff: Those connections that carry Raft.
+  rpc.request: RPC requests that the server has received.
+  rpc.request_error: RPC requests that were answered with an error.
+  rpc.query: Reads of the server's state.
+  rpc.queries_blocking: The blocking queries that are waiting for a change.
+  rpc.consistentRead: The time that a consistent read waits for the confirmation of the leadership.
+  kvs.apply: The time from the arrival of a write of a key to its result.
+  txn.apply: The time from the arrival of a transaction that writes to its result.
+  txn.read: The time to answer a transaction that only reads.
+  catalog.register: The time from the arrival of a registration to its result.
+  catalog.deregister: The time from the arrival of a deregistration to its result.
+  session.apply: The time to create or destroy a session.
+  session.renew: The time to renew a session.
+  catalog.service.query: Reads of the instances of a service in the catalog.
+  catalog.service.query-tags: Reads of the instances of a service that select by tags.
+  catalog.service.not-found: Reads of the instances of a service that found none.
+  catalog.connect.query: Reads of the Connect endpoints of a service in the catalog.
+  catalog.connect.query-tags: Reads of the Connect endpoints of a service that select by tags.
+  catalog.connect.not-found: Reads of the Connect endpoints of a service that found none.
+  health.service.query: Reads of the instances of a service with their health.
+  health.service.query-tags: Reads of instances with their health that select by tags.
+  health.service.not-found: Reads of instances with their health that found none.
+  health.connect.query: Reads of the Connect endpoints of a service with their health.
+  health.connect.query-tags: Reads of Connect endpoints with their health that select by tags.
+  health.connect.not-found: Reads of Connect endpoints with their health that found none.
+  prepared-query.execute: The time to execute a prepared query, including its failover.
+  prepared-query.execute_remote: The time to execute a prepared query for another datacenter that fails
+    over to this one.
+
+Raft:
+  raft.apply: Entries that were proposed to the log.
+  raft.commitTime: The time from the proposal of an entry to its result.
+  raft.commitNumLogs: The entries in the last batch that the leader applied.
+  raft.last_index: The index of the last entry in this server's log.
+  raft.applied_index: The index of the last entry that this server has applied.
+  raft.barrier: The attempts of a new leader to commit its first entry.
+  raft.verify_leader: Requests to confirm that the leader still leads.
+  raft.leader.lastContact: The time since the leader last heard from a voter, measured for each of them
+    once a second.
+  raft.leader.dispatchLog: The time that the leader takes to write a batch of entries to its disk.
+  raft.leader.dispatchNumLogs: The entries in the last such batch.
+  raft.state.follower: How often this server has become a follower.
+  raft.state.candidate: How often this server has become a candidate. Pre-votes do not count.
+  raft.state.leader: How often this server has become the leader.
+  raft.candidate.electSelf: The time that this server spent in an election, including the pre-vote.
+  raft.transition.heartbeat_timeout: How often this server has begun an election or a pre-vote.
+  raft.transition.leader_lease_timeout: How often this server has stopped leading without knowing a new
+    leader.
+  raft.replication.appendEntries.rpc.<id>: The time until the follower with this node ID answers an
+    append.
+  raft.replication.appendEntries.logs.<id>: Entries that were sent to that follower.
+  raft.replication.heartbeat.<id>: The time until that follower answers a heartbeat.
+  raft.rpc.appendEntries: The time that a follower takes to handle an append, without the disk.
+  raft.rpc.appendEntries.storeLogs: The time that a follower takes to write a batch of entries to its disk.
+  raft.rpc.appendEntries.processLogs: The time that a follower takes to apply a batch of entries.
+  raft.rpc.processHeartbeat: The time to handle a heartbeat.
+  raft.rpc.requestVote: The time to handle a request for a vote or a pre-vote.
+  raft.rpc.installSnapshot, raft.fsm.restore: The time to install a snapshot from the leader.
+  raft.snapshot.takeSnapshot: The time to capture the state and save it as a snapshot.
+  raft.fsm.snapshot: The time to capture the state for a snapshot.
+  raft.snapshot.persist, fsm.persist: The time to save the captured state.
+
+The state machine:
+  raft.fsm.apply: The time to apply one entry, as the mean of its batch.
+  fsm.kvs: The time to apply a write of a key. `op` is `set`, `cas`, `lock`, `unlock`, `delete`,
+    `delete-cas` or `delete-tree`.
+  fsm.txn: The time to apply a transaction.
+  fsm.register: The time to apply a registration.
+  fsm.deregister: The time to apply a deregistration.
+  fsm.session: The time to apply a change of a session. `op` is `create` or `destroy`.
+  fsm.coordinate.batch-update: The time to apply a batch of network coordinates.
+  fsm.autopilot: The time to apply a change of autopilot's configuration.
+  fsm.tombstone: The time to apply the removal of tombstones. `op` is `reap`.
+
+Gossip:
+  serf.member.join: Members that have joined. On a server, the metrics of this section count the LAN and
+    the WAN together.
+  serf.member.left: Members that have left.
+  serf.member.failed: Members that were declared failed.
+  serf.member.flap: Members that came back soon after they had failed.
+  serf.member.update: Members whose tags have changed.
+  serf.member.reap: Members that were removed from the list after they had failed or left.
+  serf.events: User events that this agent has received.
+  serf.events.<name>: The same, for each name of an event.
+  serf.queries: Gossip queries that this agent has received, such as those of `consul keyring`.
+  serf.queue.Event: The number of user events that wait to be gossiped.
+  serf.queue.Intent: The number of messages about joining and leaving that wait to be gossiped.
+  serf.queue.Query: The number of queries that wait to be gossiped.
+  serf.msgs.received: The size of a received Serf message, in bytes.
+  serf.msgs.sent: The size of a sent Serf message, in bytes.
+  serf.coordinate.adjustment-ms: How far an update has moved this agent's network coordinate.
+  serf.coordinate.rejected: Updates of the coordinate that were dropped as implausible.
+  serf.snapshot.appendLine: The time to append to the file of known members.
+  serf.snapshot.compact: The time to rewrite the file of known members.
+  memberlist.health.score: How much this agent doubts its own timeliness. 0 is healthy, and each point
+    lengthens the timeouts of its probes. It is not reported while it stays at 0.
+  memberlist.degraded.probe: Probes that got more time because of that score.
+  memberlist.degraded.timeout: Members that were declared failed with fewer confirmations than expected.
+  memberlist.probeNode: The time that a probe of a member takes.
+  memberlist.gossip: The time that a round of gossip takes.
+  memberlist.pushPullNode: The time to exchange the whole list of members with another agent.
+  memberlist.msg.alive: Claims that a member is alive.
+  memberlist.msg.suspect: Claims that a member is suspected.
+  memberlist.msg.dead: Claims that a member has failed or left.
+  memberlist.udp.sent: Bytes of gossip that were sent over UDP.
+  memberlist.udp.received: Bytes of gossip that were received over UDP.
+  memberlist.tcp.sent: Bytes of gossip that were sent over TCP.
+  memberlist.tcp.accept: TCP connections that the gossip port has accepted.
+  memberlist.tcp.connect: TCP connections that were opened to the gossip ports of others.

@@ -1,0 +1,58 @@
+// The generated parts of docs/reference. Paths are relative to the root of the clone.
+import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import { build } from "esbuild";
+import { commandsPage } from "./commands.mjs";
+import { configurationPage } from "./configuration.mjs";
+import { libraryFolder, libraryPages } from "./library.mjs";
+import { metricsPage } from "./metrics.mjs";
+
+/** `pages` resolves with the text of each file. A part owns all files in its `folder`. */
+export const parts = {
+  agent: {
+    async pages() {
+      const tables = await loadTables();
+      return new Map([
+        ["docs/reference/configuration.md", configurationPage(tables)],
+        ["docs/reference/commands.md", await commandsPage(tables)],
+        ["docs/reference/metrics.md", metricsPage()],
+      ]);
+    },
+  },
+  library: { pages: libraryPages, folder: libraryFolder },
+};
+
+/** The findings of the gate: files that differ from the code, or missing descriptions. */
+export async function staleFiles(name) {
+  try {
+    const pages = await parts[name].pages();
+    const changed = [...pages.keys()].filter((file) => !existsSync(file) || readFileSync(file, "utf8") !== pages.get(file));
+    return [...changed, ...surplusFiles(parts[name], pages)].map((file) => `${file} is stale; run scripts/reference ${name}`);
+  } catch (error) {
+    return [error.message];
+  }
+}
+
+export function surplusFiles({ folder }, pages) {
+  if (folder === undefined || !existsSync(folder)) return [];
+  return readdirSync(folder)
+    .map((name) => join(folder, name))
+    .filter((file) => !pages.has(file));
+}
+
+/** Node 20 cannot import TypeScript, so the modules with the agent's tables are bundled first. */
+async function loadTables() {
+  const modules = [
+    ...["keys", "definition-keys", "defaults", "unsupported"].map((name) => `core/config/schema/${name}.ts`),
+    ...["core/config/flags.ts", "plugins/cli/command-table.ts", "plugins/cli/command-help.ts", "plugins/cli/help.ts"],
+  ];
+  const outfile = resolve(`.build/reference-${process.pid}.mjs`);
+  const stdin = { contents: modules.map((path) => `export * from "./${path}";`).join("\n"), resolveDir: resolve(".") };
+  await build({ stdin, outfile, bundle: true, format: "esm", platform: "node", packages: "external" });
+  try {
+    return await import(pathToFileURL(outfile).href);
+  } finally {
+    rmSync(outfile);
+  }
+}

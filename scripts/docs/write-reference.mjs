@@ -1,0 +1,22 @@
+// The program behind scripts/reference.
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
+import { installPackages } from "../setup/packages.mjs";
+import { root, runScript } from "../setup/process.mjs";
+
+await runScript("reference", async () => {
+  process.chdir(root);
+  await installPackages({ dev: true });
+  const { parts, surplusFiles } = await import("./reference.mjs");
+  const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(parts);
+  if (!names.every((name) => Object.hasOwn(parts, name))) throw new Error("usage: scripts/reference [agent] [library]");
+  for (const name of names) {
+    const pages = await parts[name].pages();
+    for (const file of surplusFiles(parts[name], pages)) rmSync(file);
+    for (const [file, text] of pages) {
+      mkdirSync(dirname(file), { recursive: true });
+      writeFileSync(file, text);
+      console.log(file);
+    }
+  }
+});
