@@ -36,7 +36,9 @@ function copyTypes(file, seen = new Set()) {
   mkdirSync(join(out, "types", dirname(file)), { recursive: true });
   // The user's `lib` need not know `await using`.
   const library = /Symbol\.(?:asyncD|d)ispose|Disposable\b/.test(text) ? '/// <reference lib="esnext.disposable" />\n' : "";
-  writeFileSync(join(out, "types", file), library + text);
+  // Only authors of Hono middleware need Hono's types, and they have installed it.
+  const lenient = text.replace(/^import .* from "hono";$/m, "// @ts-ignore\n$&");
+  writeFileSync(join(out, "types", file), library + lenient);
 }
 
 try {
