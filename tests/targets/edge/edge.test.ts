@@ -1,8 +1,8 @@
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { Page } from "../../support/listings.ts";
 import { insist } from "../../support/wait-limit.ts";
 import { request, root, run } from "../../support/program.ts";
 import { bundleWorker, deploy, token } from "./deployment.ts";
@@ -118,7 +118,7 @@ describe("the example project in workerd", () => {
 
 describe("other Workers", () => {
   it("a subclass adds a route, as the documentation lists it", async (test) => {
-    const listing = /```js\n(.*?)```/s.exec(readFileSync(join(root, "docs/guides/edge.md"), "utf8"))?.[1];
+    const listing = new Page("docs/guides/edge.md").take("/v1/hello");
     const edge = await deploy(test, await bundleWorker(`${listing}export { default } from "./worker.js";`));
     assert.deepEqual(await edge.get("/v1/hello"), { from: "edge" });
   });
