@@ -16,6 +16,8 @@ const rows = [
   // These are the slowest files whose subject also has a quicker test in --all.
   { files: /^interop\/(?:go-client|gossip-encryption|metrics|federation)$/, once: "long" },
   { files: /^console\/(?:keys|night|traps|limits)$/, once: "long" },
+  // It installs VitePress, and builds the whole site.
+  { files: /^console\/docs-site$/, once: "long" },
   { files: /^clusters\/(?:tutorials|large-writes)$/, once: "long" },
 
   { files: /^(?:interop|targets)\//, once: "all" },

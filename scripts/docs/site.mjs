@@ -1,0 +1,43 @@
+// The program behind scripts/site. VitePress builds the site from a copy of the documents, in
+// which links to other files of the clone lead to pages as well.
+import { spawnSync } from "node:child_process";
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { parseArgs } from "node:util";
+import { withLock } from "../setup/lock.mjs";
+import { root, run, runScript } from "../setup/process.mjs";
+import { runtimePath } from "../setup/runtimes.mjs";
+import { installTool } from "../setup/tools.mjs";
+import { deadLinks } from "./dead-links.mjs";
+import { navigation } from "./navigation.mjs";
+import { collectFiles } from "./site-files.mjs";
+
+await runScript("site", async () => {
+  process.chdir(root);
+  const { values } = parseArgs({ options: { base: { type: "string", default: "/" }, serve: { type: "boolean" } } });
+  const base = `/${values.base}/`.replace(/\/+/g, "/");
+  const outDir = join(root, ".build/site");
+  const files = collectFiles();
+  const node = await runtimePath("node");
+  const home = await installTool("vitepress");
+  // The pages import Vue, so they must be next to the node_modules of VitePress.
+  const source = join(home, "source");
+  const vitepress = join(home, "node_modules/vitepress/bin/vitepress.js");
+
+  await withLock("site", () => {
+    for (const folder of [source, outDir]) rmSync(folder, { recursive: true, force: true });
+    for (const [path, content] of files) {
+      mkdirSync(dirname(join(source, path)), { recursive: true });
+      writeFileSync(join(source, path), content);
+    }
+    cpSync("scripts/docs/site", join(source, ".vitepress"), { recursive: true });
+    cpSync("scripts/docs/markdown.mjs", join(source, ".vitepress/markdown.mjs"));
+    const { description } = JSON.parse(readFileSync("package.json", "utf8"));
+    writeFileSync(join(source, ".vitepress/site.json"), JSON.stringify({ base, outDir, description, ...navigation(files) }));
+    run(node, [vitepress, "build", source], { cwd: home });
+    const dead = deadLinks(outDir, base);
+    if (dead.length > 0) throw new Error(`these links are dead:\n${dead.join("\n")}`);
+  });
+  console.log(outDir);
+  if (values.serve) spawnSync(node, [vitepress, "preview", source], { cwd: home, stdio: "inherit" });
+});

@@ -1,0 +1,75 @@
+/** The site that scripts/site builds, as a reader uses it. `visit` forbids other hosts. */
+import { once } from "node:events";
+import { readFile } from "node:fs/promises";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { extname, join } from "node:path";
+import { after, before } from "node:test";
+import type { Page } from "playwright-core";
+import { assert, describe, it } from "../support/harness.ts";
+import { root, run } from "../support/program.ts";
+import { closeBrowser, needsChromium, sees, visit } from "./support/browser.ts";
+
+const contentTypes: Readonly<Record<string, string>> = { ".html": "text/html", ".js": "text/javascript", ".css": "text/css" };
+
+/** A plain file server, because the site must need no rules of its host. */
+const server = createServer(({ url = "" }, response) => {
+  const file = join(root, ".build/site", new URL(url, "http://site").pathname.replace(/\/$/, "/index.html"));
+  readFile(file).then(
+    (content) =>
+      response.writeHead(200, { "content-type": contentTypes[extname(file)] ?? "application/octet-stream" }).end(content),
+    () => response.writeHead(404).end(),
+  );
+});
+
+const url = (path: string) => `http://127.0.0.1:${(server.address() as AddressInfo).port}/${path}`;
+
+/** Types into the search box. Resolves when the best result leads to `expected`. */
+async function search(page: Page, query: string, expected: string): Promise<void> {
+  await page.getByRole("searchbox").fill(query);
+  await page.locator(`#localsearch-item-0 a[href*="${expected}"]`).waitFor();
+}
+
+/** The button is in the HTML before the script that serves it has started. */
+async function openSearch(page: Page): Promise<void> {
+  await page.waitForFunction(() => "__vue_app__" in (document.querySelector("#app") ?? {}));
+  await page.getByRole("button", { name: "Search" }).click();
+}
+
+describe("the site of the documentation", needsChromium, () => {
+  before(async () => {
+    const built = await run(join(root, "scripts/site"), []);
+    assert.equal(built.code, 0, built.stderr);
+    await once(server.listen(0, "127.0.0.1"), "listening");
+  });
+  after(() => Promise.all([closeBrowser(), server.close()]));
+
+  for (const screen of ["desktop", "phone"] as const)
+    it(`leads from a search for a configuration key to its description, on a ${screen}`, () =>
+      visit(url(""), { screen }, async (page) => {
+        await openSearch(page);
+        await search(page, "only_passing", "configuration.html#dns_configonly_passing");
+        await page.keyboard.press("Enter");
+        await page.waitForURL(/#dns_configonly_passing$/);
+        await sees(page.getByRole("main"), "Leaves out instances with a check in the state");
+        assert.equal(await page.evaluate(() => document.documentElement.scrollWidth - innerWidth), 0);
+      }));
+
+  it("finds commands, metrics and Chinese text", () =>
+    visit(url(""), {}, async (page) => {
+      await openSearch(page);
+      await search(page, "consul kv put", "commands.html#consul-kv-put");
+      await search(page, "consul.raft.apply", "metrics.html#raftapply");
+      await search(page, "consul_raft_commitTime", "metrics.html#raftcommittime");
+      await search(page, "健康检查", ".zh-CN.html");
+    }));
+
+  it("shows the files outside of docs/ to which a page links", () =>
+    visit(url("docs/"), {}, async (page) => {
+      await page.getByRole("main").getByRole("link", { name: "Architecture", exact: true }).click();
+      await sees(page, "The read path, with every cache");
+      await page.goto(url(""));
+      await page.getByRole("main").getByRole("link", { name: "MIT license" }).click();
+      await sees(page, "Permission is hereby granted");
+    }));
+});
