@@ -50,7 +50,7 @@ const layers = {
   ],
   plugins: [
     ["plugins/dns", "plugins/http"],
-    ["plugins/watches", "plugins/ui", "plugins/auto-join"],
+    ["plugins/watches", "plugins/ui", "plugins/auto-join", "plugins/openapi"],
     ["plugins/cli", ...optional.map((name) => `plugins/${name}`)],
   ],
   adapters: [

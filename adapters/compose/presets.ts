@@ -7,6 +7,7 @@ import { autoJoinPlugin } from "../../plugins/auto-join/plugin.ts";
 import { dnsPlugin } from "../../plugins/dns/plugin.ts";
 import { execPlugin } from "../../plugins/exec/plugin.ts";
 import { httpPlugin } from "../../plugins/http/plugin.ts";
+import { openapiPlugin } from "../../plugins/openapi/plugin.ts";
 import { telemetryPlugin } from "../../plugins/telemetry/plugin.ts";
 import { uiPlugin } from "../../plugins/ui/plugin.ts";
 import { watchesPlugin } from "../../plugins/watches/plugin.ts";
@@ -21,6 +22,7 @@ export const full: readonly AnyPlugin[] = [
   ...features,
   dnsPlugin,
   httpPlugin,
+  openapiPlugin,
   uiPlugin,
   watchesPlugin,
   execPlugin,

@@ -23,7 +23,7 @@ import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { HttpApp } from "./app.ts";
 import { type ApiContext, apiContext } from "./context.ts";
-import { httpRoutes, innerApi, type Route } from "./route.ts";
+import { httpRoutes, innerApi, type Route, routeTable } from "./route.ts";
 import { redact } from "./log.ts";
 import { refuseForeignPage } from "./origin.ts";
 import { apiRoutes } from "./routes/all.ts";
@@ -51,6 +51,7 @@ class HttpService implements Lifecycle {
   constructor(context: PluginContext<undefined>) {
     this.#context = context;
     context.extend(innerApi, { ask: (request) => this.#ask(request) });
+    context.extend(routeTable, () => [...apiRoutes(apiContext(context)), ...context.extensions(httpRoutes)]);
   }
 
   async start(): Promise<void> {

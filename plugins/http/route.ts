@@ -1,5 +1,6 @@
 /** Requests, replies and routes, and the extension points of the HTTP plugin. */
 import type { Permission } from "../../core/acl/authorizer.ts";
+import type { GoType } from "../../core/go/json-decode.ts";
 import type { ExtensionPoint } from "../../core/plugin/plugin.ts";
 import type { DirectRequest, DirectResponse } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
@@ -74,6 +75,8 @@ export interface Route {
   readonly methods: readonly Method[];
   /** By default a page is open, a GET needs agent:read, and other methods need agent:write. */
   readonly needs?: Needs;
+  /** The type as which `handle` decodes a JSON body. It serves only for /v1/openapi.json. */
+  readonly body?: GoType | undefined;
   /**
    * Replies of kind "api", the default, are compressed if the client accepts that, and
    * `block_endpoints` and `allow_write_http_from` apply. Replies of kind "page" only get the
@@ -104,6 +107,12 @@ export const httpRoutes: ExtensionPoint<Route> = {
       throw new Error(`An HTTP route's needs is "open", "store", "inside" or { resource, action }: ${route.path}`);
   },
 };
+
+/**
+ * The HTTP plugin extends this point with a function that lists its own routes, and then those of
+ * `httpRoutes`. If several have the same path, the last one is served.
+ */
+export const routeTable: ExtensionPoint<() => readonly Route[]> = { name: "http.route-table" };
 
 /**
  * The HTTP API inside the process. It gives the same replies as over a socket, and compresses them

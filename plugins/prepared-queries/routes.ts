@@ -78,10 +78,11 @@ export function queryRoutes(context: QueryContext): readonly Route[] {
     {
       path: "/v1/query",
       methods: ["GET", "POST"],
+      body: queryBody,
       needs: "store",
       handle: (request) => (request.method === "GET" ? list : create)(context, request),
     },
-    { path: "/v1/query/", methods: [], needs: "store", handle: (request) => aboutOne(context, request) },
+    { path: "/v1/query/", methods: [], body: queryBody, needs: "store", handle: (request) => aboutOne(context, request) },
   ];
 }
 

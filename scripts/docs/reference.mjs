@@ -3,8 +3,10 @@ import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build } from "esbuild";
+import { common } from "../build-options.mjs";
 import { commandsPage } from "./commands.mjs";
 import { configurationPage } from "./configuration.mjs";
+import { httpApiPage } from "./http-api.mjs";
 import { libraryFolder, libraryPages } from "./library.mjs";
 import { metricsPage } from "./metrics.mjs";
 
@@ -17,6 +19,7 @@ export const parts = {
         ["docs/reference/configuration.md", configurationPage(tables)],
         ["docs/reference/commands.md", await commandsPage(tables)],
         ["docs/reference/metrics.md", metricsPage()],
+        ["docs/reference/http-api.md", await httpApiPage(tables)],
       ]);
     },
   },
@@ -46,10 +49,11 @@ async function loadTables() {
   const modules = [
     ...["keys", "definition-keys", "defaults", "unsupported"].map((name) => `core/config/schema/${name}.ts`),
     ...["core/config/flags.ts", "plugins/cli/command-table.ts", "plugins/cli/command-help.ts", "plugins/cli/help.ts"],
+    "adapters/node/embed.ts",
   ];
   const outfile = resolve(`.build/reference-${process.pid}.mjs`);
   const stdin = { contents: modules.map((path) => `export * from "./${path}";`).join("\n"), resolveDir: resolve(".") };
-  await build({ stdin, outfile, bundle: true, format: "esm", platform: "node", packages: "external" });
+  await build({ ...common, stdin, outfile, splitting: false, packages: "external" });
   try {
     return await import(pathToFileURL(outfile).href);
   } finally {

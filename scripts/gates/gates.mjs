@@ -41,7 +41,7 @@ export const gates = {
     "short subjects of commits": longSubjects,
   },
   reference: {
-    "the pages on configuration, commands and metrics are current": () => staleReference("agent"),
+    "the pages on configuration, commands, metrics and HTTP are current": () => staleReference("agent"),
   },
   library: {
     "the pages on the library are current": () => staleReference("library"),

@@ -67,6 +67,8 @@ const rows = [
     once: "all",
     everywhere: "long",
   },
+  // It compiles some hundred schemas, and makes every request of the API.
+  { files: /^plugins\/openapi\/answers$/, once: "all", everywhere: "long" },
   // It needs dnsmasq.
   { files: /^plugins\/auto-join\/anywhere\/srv-and-dns$/, once: "all", everywhere: "long" },
   { files: /^(?:core|plugins|library|examples|bench)\//, once: "default", everywhere: "long" },

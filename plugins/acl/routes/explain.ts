@@ -42,7 +42,7 @@ export function aclExplainRoutes(context: RouteContext): readonly Route[] {
   return [
     route("GET", "/v1/acl/explain", explain),
     route("GET", "/v1/acl/suggest", suggest),
-    route("POST", "/v1/internal/acl/authorize", authorize),
+    { ...route("POST", "/v1/internal/acl/authorize", authorize), body: questions },
   ];
 }
 

@@ -65,10 +65,12 @@ function recordRoutes(context: RouteContext): readonly Route[] {
     methods: readonly Method[],
     needs: NonNullable<Route["needs"]>,
     handle: Route["handle"],
+    body?: Route["body"],
   ): Route => ({
     path: `/v1/acl/${path}`,
     methods,
     needs,
+    body,
     handle(request) {
       refuseNamespace(request);
       return handle(request);
@@ -83,14 +85,20 @@ function recordRoutes(context: RouteContext): readonly Route[] {
   return [
     ...collections.flatMap((collection) => [
       route(collection.many, ["GET"], "store", (request) => readList(context, request, collection.table)),
-      route(collection.one, ["PUT"], "inside", (request) => put(context, request, collection)),
-      route(`${collection.one}/`, ["GET", "PUT", "DELETE"], "inside", (request) => onRecord(context, request, collection)),
+      route(collection.one, ["PUT"], "inside", (request) => put(context, request, collection), recordBodies[collection.table]),
+      route(
+        `${collection.one}/`,
+        ["GET", "PUT", "DELETE"],
+        "inside",
+        (request) => onRecord(context, request, collection),
+        recordBodies[collection.table],
+      ),
     ]),
     byName(policies, "aclPolicy"),
     byName(roles, "aclRole"),
     route("token/self", ["GET"], "inside", (request) => self(context, request)),
-    route("bootstrap", ["PUT"], "open", (request) => bootstrap(context, request)),
-    route("login", ["POST"], "open", (request) => login(context, request)),
+    route("bootstrap", ["PUT"], "open", (request) => bootstrap(context, request), bootstrapBody),
+    route("login", ["POST"], "open", (request) => login(context, request), loginBody),
     route("logout", ["POST"], "inside", async (request) => {
       await perform(context, request, { kind: "logout" });
       return reply(context, request, true);

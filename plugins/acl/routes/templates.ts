@@ -31,7 +31,7 @@ export function aclTemplateRoutes(context: ApiContext): readonly Route[] {
       Object.fromEntries([...templates.keys()].sort().map((name) => [name, described(name)])),
     ),
     route("GET", "/v1/acl/templated-policy/name/", ({ rest }) => described(rest)),
-    route("POST", "/v1/acl/templated-policy/preview/", preview),
+    { ...route("POST", "/v1/acl/templated-policy/preview/", preview), body: variables },
   ];
 }
 

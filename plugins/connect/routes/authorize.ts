@@ -41,7 +41,13 @@ const question = struct(
 
 export function authorizeRoutes(context: ApiContext): readonly Route[] {
   return [
-    { path: "/v1/agent/connect/authorize", methods: ["POST"], needs: "inside", handle: (request) => authorize(context, request) },
+    {
+      path: "/v1/agent/connect/authorize",
+      methods: ["POST"],
+      body: question,
+      needs: "inside",
+      handle: (request) => authorize(context, request),
+    },
   ];
 }
 

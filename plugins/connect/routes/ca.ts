@@ -48,6 +48,7 @@ export function caRoutes(context: ApiContext, ca: CaApi, leaves: Pick<LeafCertif
     {
       path: "/v1/connect/ca/configuration",
       methods: ["GET", "PUT"],
+      body: configurationType,
       needs: "inside",
       handle: (request) => (request.method === "GET" ? configuration : configure)(context, ca, request),
     },

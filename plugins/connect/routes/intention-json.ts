@@ -34,7 +34,7 @@ import {
 /** Has room for the fullest Meta, also if it is escaped. */
 const bodyBytesMax = 256 * 1024;
 
-const intentionBody = custom(
+export const intentionBody = custom(
   struct(
     "struct { Hash string; CreatedAt string; UpdatedAt string; *structs.Alias }",
     {

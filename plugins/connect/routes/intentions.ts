@@ -53,7 +53,7 @@ import {
   writeOptions,
 } from "../../http/extension.ts";
 import { reading } from "./config.ts";
-import { intentionJson, readDraft } from "./intention-json.ts";
+import { intentionBody, intentionJson, readDraft } from "./intention-json.ts";
 
 type Handler = (context: ApiContext, request: HttpRequest) => Promise<HttpReply>;
 
@@ -62,6 +62,7 @@ export function intentionRoutes(context: ApiContext): readonly Route[] {
     path: `/v1/connect/intentions${suffix}`,
     methods: Object.keys(handlers) as Method[],
     needs: "store",
+    body: intentionBody,
     handle(request) {
       refuseNamespace(request);
       return (handlers[request.method] as Handler)(context, request);

@@ -178,6 +178,7 @@ function agentTokenRoute({ agent, logger }: ApiContext): Route {
   return {
     path: "/v1/agent/token/",
     methods: ["PUT"],
+    body: agentToken,
     needs: agentWrite,
     async handle(request) {
       if (!agent.config.acl.isEnabled) throw new HttpError(401, "ACL support disabled");

@@ -9,6 +9,7 @@ import {
   permitFor,
   servicePermission,
 } from "../../../core/api/local-access.ts";
+import { checkDefinitionType, serviceDefinitionType } from "../registration/go-structs.ts";
 import { parseCheckRegistration, parseServiceRegistration } from "../registration/parse.ts";
 import { sidecarOf } from "../../../core/definitions/sidecar.ts";
 import type { ServiceDefinition } from "../../../core/definitions/definitions.ts";
@@ -29,16 +30,17 @@ import { rejected } from "../../../core/types/errors.ts";
 export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;
   const { local } = agent;
-  const put = (path: string, act: (request: HttpRequest) => Promise<void>): Route => ({
+  const put = (path: string, act: (request: HttpRequest) => Promise<void>, body?: Route["body"]): Route => ({
     path: `/v1/agent/${path}`,
     methods: ["PUT"],
+    body,
     async handle(request): Promise<HttpReply> {
       await act(request);
       return emptyReply();
     },
   });
   return [
-    put("service/register", (request) => registerService(context, request)),
+    put("service/register", (request) => registerService(context, request), serviceDefinitionType),
     put("service/deregister/", async (request) => {
       refuseNamespace(request);
       if (request.rest === "") throw rejected("ServiceID missing");
@@ -53,7 +55,7 @@ export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
       await demand(context, request, () => [nodePermission(agent, "write")]);
       await local.setNodeMaintenance(enable, request.query.get("reason"), readToken(request));
     }),
-    put("check/register", (request) => registerCheck(context, request)),
+    put("check/register", (request) => registerCheck(context, request), checkDefinitionType),
     put("check/deregister/", async (request) => {
       refuseNamespace(request);
       if (request.rest === "") throw rejected("CheckID missing");
@@ -66,7 +68,7 @@ export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
         await local.updateTtl(request.rest, statusOf[verb], request.query.get("note"));
       }),
     ),
-    put("check/update/", (request) => updateCheck(context, request)),
+    put("check/update/", (request) => updateCheck(context, request), checkUpdate),
   ];
 }
 

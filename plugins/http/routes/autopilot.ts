@@ -32,6 +32,7 @@ export function autopilotRoutes(context: ApiContext): readonly Route[] {
     {
       path: "/v1/operator/autopilot/configuration",
       methods: ["GET", "PUT"],
+      body: configurationType,
       handle: (request) => (request.method === "GET" ? configuration(context, request) : configure(context, request)),
     },
     { path: "/v1/operator/autopilot/health", methods: ["GET"], handle: (request) => health(context, request) },

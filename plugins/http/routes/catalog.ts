@@ -43,8 +43,13 @@ export function catalogRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;
   const discovery = (request: HttpRequest): ReadParameters => readWithoutNamespace(request, agent, "discovery");
   return [
-    { path: "/v1/catalog/register", methods: ["PUT"], handle: (request) => register(context, request) },
-    { path: "/v1/catalog/deregister", methods: ["PUT"], handle: (request) => deregister(context, request) },
+    { path: "/v1/catalog/register", methods: ["PUT"], body: registerRequest, handle: (request) => register(context, request) },
+    {
+      path: "/v1/catalog/deregister",
+      methods: ["PUT"],
+      body: deregisterRequest,
+      handle: (request) => deregister(context, request),
+    },
     {
       path: "/v1/catalog/datacenters",
       needs: "open",

@@ -26,7 +26,7 @@ export function coordinateRoutes(context: ApiContext): readonly Route[] {
     { ...route("GET", "/v1/coordinate/datacenters", (request) => datacenters(context, request)), needs: "open" },
     route("GET", "/v1/coordinate/nodes", (request) => entries(context, request, undefined)),
     route("GET", "/v1/coordinate/node/", (request) => entries(context, request, request.rest)),
-    route("PUT", "/v1/coordinate/update", (request) => update(context, request)),
+    { ...route("PUT", "/v1/coordinate/update", (request) => update(context, request)), body: coordinateUpdate },
   ];
 }
 

@@ -16,6 +16,7 @@ export function keyringRoutes(context: ApiContext): readonly Route[] {
     {
       path: "/v1/operator/keyring",
       methods: ["GET", "POST", "PUT", "DELETE"],
+      body,
       handle: (request) => keyring(context, request),
     },
   ];

@@ -24,7 +24,7 @@ export function sessionRoutes(context: ApiContext): readonly Route[] {
   const begin = (request: HttpRequest) => readWithoutNamespace(request, agent);
   const shared = { showConsistency: false, errorsCarryIndex: true } as const;
   return [
-    { path: "/v1/session/create", methods: ["PUT"], handle: (request) => create(context, request) },
+    { path: "/v1/session/create", methods: ["PUT"], body: sessionBody, handle: (request) => create(context, request) },
     { path: "/v1/session/destroy/", methods: ["PUT"], handle: (request) => destroy(context, request) },
     { path: "/v1/session/renew/", methods: ["PUT"], handle: (request) => renew(context, request) },
     {

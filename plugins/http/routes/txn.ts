@@ -44,7 +44,7 @@ const txnOps = slice(
 );
 
 export function txnRoutes(context: ApiContext): readonly Route[] {
-  return [{ path: "/v1/txn", methods: ["PUT"], handle: (request) => transact(context, request) }];
+  return [{ path: "/v1/txn", methods: ["PUT"], body: txnOps, handle: (request) => transact(context, request) }];
 }
 
 async function transact(context: ApiContext, request: HttpRequest): Promise<HttpReply> {

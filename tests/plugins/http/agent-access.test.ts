@@ -83,6 +83,7 @@ describe("an agent that denies by default", () => {
       "/v1/agent/version",
       "/v1/catalog/datacenters",
       "/v1/coordinate/datacenters",
+      "/v1/openapi.json",
       "/v1/status/leader",
       "/v1/status/peers",
     ]);

@@ -1,0 +1,238 @@
+/** Nodes and services of a datacenter, their health, and their network coordinates. */
+import { linkShape } from "../../../core/connect/gateways.ts";
+import { shapeSchema } from "../derived.ts";
+import {
+  alwaysTrue,
+  blocking,
+  cached,
+  dc,
+  decoded,
+  discovery,
+  done,
+  type Feature,
+  filter,
+  json,
+  near,
+  noAcl,
+  nodeMeta,
+  type Operation,
+  query,
+  type Topic,
+} from "../operation.ts";
+import {
+  addresses,
+  check,
+  connect,
+  coordinate,
+  instance,
+  maybeTime,
+  node,
+  nodeHead,
+  ports,
+  proxy,
+  service,
+  status,
+  weights,
+} from "../records.ts";
+import { boolean, each, indexes, integer, list, map, named, object, orNull, string, stringMap, strings } from "../schema.ts";
+
+const names = {
+  service: "The name of the service.",
+  node: "The name of the node.",
+  gateway: "The name of the gateway's service.",
+  state: "`passing`, `warning`, `critical` or `any`.",
+};
+
+export const visibleInstances = "Shows what the token may read: `node:read` for each node, and `service:read` for each service.";
+const visibleNodes = "Shows the nodes with `node:read`.";
+export const toReadGateway = "`service:read` for the gateway, and for each service that is shown.";
+
+const selection: readonly Feature[] = [discovery, filter, near, nodeMeta];
+const ofInstances = [query("tag", strings, "Keeps the instances that have all these tags."), ...selection, cached];
+
+const serviceNode = named(
+  "CatalogInstance",
+  "An instance and its node in one object.",
+  object({
+    ...nodeHead,
+    Datacenter: string,
+    NodeMeta: orNull(stringMap),
+    ...each("ServiceKind ServiceID ServiceName", string),
+    ServiceTags: strings,
+    ServiceAddress: [string, "If it is empty, use `Address`."],
+    "ServiceTaggedAddresses?": addresses,
+    ServiceWeights: weights,
+    ServiceMeta: stringMap,
+    ServicePort: integer,
+    "ServicePorts?": ports,
+    ServiceEnableTagOverride: boolean,
+    ServiceProxy: proxy,
+    ServiceConnect: connect,
+    ...indexes,
+  }),
+);
+
+function catalogInstances(summary: string): Operation {
+  return {
+    summary,
+    acl: visibleInstances,
+    uses: ofInstances,
+    answers: { 200: json(list(serviceNode), "The instances, whatever their health.") },
+  };
+}
+
+export const catalogTopic: Topic = {
+  name: "Catalog",
+  description:
+    "The servers keep the nodes and services of their datacenter. Write here only for a node without an agent, because an agent restores its own registrations.",
+  names,
+  operations: {
+    "GET /v1/catalog/services": {
+      summary: "List services",
+      acl: "Shows the services with `service:read`.",
+      uses: [discovery, filter, nodeMeta, cached],
+      answers: { 200: json(map(strings), "The tags of each service, by its name.") },
+    },
+    "GET /v1/catalog/service/{service}": catalogInstances("List the instances of a service"),
+    "GET /v1/catalog/connect/{service}": catalogInstances("List the mesh endpoints of a service"),
+    "GET /v1/catalog/nodes": {
+      summary: "List nodes",
+      acl: visibleNodes,
+      uses: selection,
+      answers: { 200: json(list(node), "The nodes.") },
+    },
+    "GET /v1/catalog/node/{node}": {
+      summary: "Read a node with a map of its services",
+      acl: visibleInstances,
+      uses: [discovery, filter],
+      answers: { 200: json(orNull(object({ Node: node, Services: map(service) })), "Null if there is no such node.") },
+    },
+    "GET /v1/catalog/node-services/{node}": {
+      summary: "Read a node with a list of its services",
+      acl: visibleInstances,
+      uses: [discovery, filter],
+      answers: {
+        200: json(
+          object({ Node: orNull(node), Services: orNull(list(service)) }),
+          "Both fields are null if there is no such node.",
+        ),
+      },
+    },
+    "GET /v1/catalog/gateway-services/{gateway}": {
+      summary: "List the services of a gateway",
+      acl: toReadGateway,
+      uses: [discovery],
+      answers: {
+        200: json(
+          orNull(list(named("GatewayService", "A service behind a gateway.", shapeSchema(linkShape, indexes)))),
+          "Null if there are none.",
+        ),
+      },
+    },
+    "GET /v1/catalog/datacenters": {
+      summary: "List datacenters",
+      acl: noAcl,
+      uses: [cached],
+      answers: { 200: json(strings, "The names of the known datacenters.") },
+    },
+    "PUT /v1/catalog/register": {
+      summary: "Register in the catalog",
+      description: "Adds or updates a node, and optionally one instance and some checks. No agent runs these checks.",
+      acl: "`node:write` to change the node or its checks, and `service:write` for a service or its checks.",
+      body: decoded("Registration", {
+        Datacenter: "The default is that of the agent. The parameter `dc` has no effect.",
+        Node: "Required. The name of the node.",
+        SkipNodeUpdate: "Leaves the node as it is, if it exists.",
+        "Service.Service": "The name of the service.",
+      }),
+      answers: alwaysTrue,
+    },
+    "PUT /v1/catalog/deregister": {
+      summary: "Deregister from the catalog",
+      description: "Removes an instance or a check. If the body names neither, removes the node with all that it has.",
+      acl: "`node:write` for the node. For an instance or one of its checks, `service:write` is enough.",
+      body: decoded("Deregistration", { Node: "Required. The name of the node." }),
+      answers: alwaysTrue,
+    },
+  },
+};
+
+function checkedInstances(summary: string): Operation {
+  return {
+    summary,
+    acl: visibleInstances,
+    uses: [query("passing", boolean, "Keeps the instances whose checks all pass. It needs no value."), ...ofInstances],
+    answers: { 200: json(list(instance), "The instances. The list is empty for an unknown service.") },
+  };
+}
+
+function checks(summary: string, uses = selection): Operation {
+  return { summary, acl: visibleInstances, uses, answers: { 200: json(list(check), "The checks.") } };
+}
+
+const since = object({ ...each("Node CheckID ServiceID ServiceName", string), Status: status, Since: maybeTime });
+
+export const healthTopic: Topic = {
+  name: "Health",
+  description:
+    "These reads join the catalog with the results of checks. Use the first to find the healthy instances of a service.",
+  names,
+  operations: {
+    "GET /v1/health/service/{service}": checkedInstances("List instances with their health"),
+    "GET /v1/health/connect/{service}": checkedInstances("List mesh endpoints with their health"),
+    "GET /v1/health/ingress/{service}": checkedInstances("List the ingress gateways of a service"),
+    "GET /v1/health/checks/{service}": checks("List the checks of a service"),
+    "GET /v1/health/node/{node}": checks("List the checks of a node", [discovery, filter]),
+    "GET /v1/health/state/{state}": checks("List the checks with a status"),
+    "GET /v1/health/since": {
+      summary: "List since when checks have had their status",
+      acl: visibleInstances,
+      uses: [
+        query("node", string, "Selects the checks of a node."),
+        query("service", string, "Selects the checks of a service."),
+        discovery,
+      ],
+      answers: { 200: json(list(since), "The checks. `Since` is null if the time is unknown.") },
+    },
+  },
+};
+
+const coordinates = list(
+  named("NodeCoordinate", "The coordinate of a node.", object({ ...each("Node Segment", string), Coord: coordinate })),
+);
+const segment = query("segment", string, "Keeps the coordinates of this network segment.");
+
+export const coordinateTopic: Topic = {
+  name: "Network coordinates",
+  description:
+    "The distance between two coordinates estimates the round-trip time between their nodes. With `disable_coordinates`, these routes answer 401.",
+  names,
+  operations: {
+    "GET /v1/coordinate/nodes": {
+      summary: "List the coordinates of nodes",
+      acl: visibleNodes,
+      uses: [segment, blocking],
+      answers: { 200: json(coordinates, "The coordinates.") },
+    },
+    "GET /v1/coordinate/node/{node}": {
+      summary: "Read the coordinate of a node",
+      acl: "`node:read` for the node.",
+      uses: [segment, blocking],
+      answers: { 200: json(coordinates, "One item for each segment."), 404: "The node has no coordinate." },
+    },
+    "GET /v1/coordinate/datacenters": {
+      summary: "List the coordinates of WAN servers",
+      acl: noAcl,
+      answers: {
+        200: json(list(object({ ...each("Datacenter AreaID", string), Coordinates: coordinates })), "The servers by datacenter."),
+      },
+    },
+    "PUT /v1/coordinate/update": {
+      summary: "Set the coordinate of a node",
+      acl: "`node:write` for the node.",
+      uses: [dc],
+      body: decoded("CoordinateUpdate", { "Coord.Vec": "Eight numbers." }),
+      answers: done,
+    },
+  },
+};

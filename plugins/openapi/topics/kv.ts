@@ -1,0 +1,191 @@
+/** Keys, the sessions that lock them, and transactions. */
+import {
+  alwaysTrue,
+  blocking,
+  bytes,
+  cas,
+  dc,
+  decoded,
+  filtered,
+  flag,
+  json,
+  leaderHeaders,
+  type Operation,
+  query,
+  reading,
+  type Topic,
+} from "../operation.ts";
+import { check, created, key, keyFields, maybeTime, node, readMeta, service, session } from "../records.ts";
+import { boolean, either, int64, integer, list, named, object, oneOf, orNull, string, strings, uint64 } from "../schema.ts";
+
+const version = named(
+  "KeyVersion",
+  "A version of a key.",
+  object({ Version: int64, Time: maybeTime, "Author?": string, Deleted: boolean, ...keyFields }),
+);
+
+const tookEffect = { 200: json(boolean, "`false` if a condition was not met, and nothing has changed.") };
+
+function setHistory(summary: string): Operation {
+  return {
+    summary,
+    acl: "`operator:write`, and `key:write` for all keys with the prefix.",
+    uses: [
+      query("prefix", string, "The prefix of the keys. Give either this or `all`."),
+      query("all", flag, "Selects all keys."),
+      dc,
+    ],
+    answers: alwaysTrue,
+  };
+}
+
+export const kvTopic: Topic = {
+  name: "Key-value store",
+  description:
+    "The servers of each datacenter keep keys with values of any bytes. A value has at most `kv_max_value_size` bytes, by default 512 KiB.",
+  names: { key: "The key, or with `recurse` or `keys` a prefix, which may be empty." },
+  operations: {
+    "GET /v1/kv/{key}": {
+      summary: "Read keys",
+      acl: "`key:read` for the key. Lists show the keys with that permission. With `acl.enable_key_list_policy`, they also need `key:list` for the prefix.",
+      uses: [
+        query("raw", flag, "Answers with the value of one key, instead of JSON."),
+        query("recurse", flag, "Reads all keys with the prefix."),
+        query("keys", flag, "Lists only the names of the keys with the prefix."),
+        query("separator", string, "With `keys`, cuts each name after the first separator that follows the prefix."),
+        query("history", flag, "Lists the versions of the key that the servers keep, newest first."),
+        query("version", int64, "Reads one of these versions."),
+        blocking,
+      ],
+      answers: {
+        200: json(
+          either(list(key), strings, list(version)),
+          "A list, even for one key. It has names with `keys`, and versions with `history` or `version`.",
+          { "text/plain": bytes },
+        ),
+        404: "No key matches. The body is empty, and the index can be used to wait for the key.",
+      },
+    },
+    "PUT /v1/kv/{key}": {
+      summary: "Write a key",
+      description: "The body is the value. Only one of `cas`, `acquire` and `release` may be given.",
+      acl: "`key:write` for the key.",
+      uses: [
+        query("flags", uint64, "A number to store with the value."),
+        cas,
+        query("acquire", string, "Writes only if the session with this ID gets the lock of the key, or has it."),
+        query("release", string, "Writes only if the session with this ID has the lock, and releases it."),
+        dc,
+      ],
+      body: { content: { "application/octet-stream": bytes }, isOptional: true },
+      answers: tookEffect,
+    },
+    "DELETE /v1/kv/{key}": {
+      summary: "Delete keys",
+      acl: "`key:write` for the key, or with `recurse` for all keys with the prefix.",
+      uses: [query("recurse", flag, "Deletes all keys with the prefix."), cas, dc],
+      answers: tookEffect,
+    },
+    "GET /v1/operator/kv-history": {
+      summary: "List the prefixes that keep versions",
+      acl: "`operator:read`.",
+      uses: [blocking],
+      answers: { 200: json(list(object({ Prefix: string, Enabled: boolean })), "The rules.") },
+    },
+    "PUT /v1/operator/kv-history": setHistory("Keep the versions of keys"),
+    "DELETE /v1/operator/kv-history": setHistory("Stop keeping the versions of keys"),
+  },
+};
+
+const toWriteSession = "`session:write` for the session's node.";
+
+function sessions(summary: string, description = "The sessions."): Operation {
+  const acl = "Shows the sessions of the nodes with `session:read`.";
+  return { summary, acl, uses: [blocking], answers: { 200: json(list(session), description) } };
+}
+
+export const sessionTopic: Topic = {
+  name: "Sessions",
+  description:
+    "A session holds locks on keys. It ends when it is destroyed, when its TTL is over, or when one of its checks becomes critical.",
+  names: { id: "The ID of the session.", node: "The name of the node." },
+  operations: {
+    "PUT /v1/session/create": {
+      summary: "Create a session",
+      acl: toWriteSession,
+      uses: [dc],
+      body: {
+        ...decoded("SessionDefinition", {
+          LockDelay: "The time for which nobody can acquire its locks after the session ends. The default is `15s`.",
+          ID: "Ignored.",
+          Node: "The default is the agent's node.",
+          Behavior: [oneOf("release", "delete"), "The fate of its locked keys when the session ends. The default is `release`."],
+          TTL: "A duration. The session must be renewed within it.",
+          NodeChecks: "The IDs of checks. The default is `serfHealth`.",
+          Checks: "An older form of `NodeChecks`.",
+        }),
+        isOptional: true,
+      },
+      answers: { 200: json(created, "The ID of the session.") },
+    },
+    "PUT /v1/session/renew/{id}": {
+      summary: "Renew a session",
+      acl: toWriteSession,
+      uses: [dc],
+      answers: { 200: json(list(session), "A list with the session."), 404: "The session has ended, or never existed." },
+    },
+    "PUT /v1/session/destroy/{id}": { summary: "Destroy a session", acl: toWriteSession, uses: [dc], answers: alwaysTrue },
+    "GET /v1/session/info/{id}": sessions("Read a session", "A list with the session, or an empty one."),
+    "GET /v1/session/node/{node}": sessions("List the sessions of a node"),
+    "GET /v1/session/list": sessions("List sessions"),
+  },
+};
+
+const outcome = named(
+  "TransactionOutcome",
+  "The results of a transaction, or its errors. Only one that writes nothing has the last four fields.",
+  object({
+    Results: orNull(list(object({ "KV?": key, "Node?": node, "Service?": service, "Check?": check }))),
+    Errors: orNull(list(object({ OpIndex: [integer, "The position of the operation, from 0."], What: string }))),
+    ...Object.fromEntries(Object.entries(readMeta).map(([name, schema]) => [`${name}?`, schema])),
+  }),
+);
+
+const verbs = ["get", "set", "cas", "delete", "delete-cas"];
+const keyVerbs = [
+  "lock",
+  "unlock",
+  "get-or-empty",
+  "get-tree",
+  "delete-tree",
+  "check-index",
+  "check-session",
+  "check-not-exists",
+];
+
+export const txnTopic: Topic = {
+  name: "Transactions",
+  description:
+    "A transaction reads and changes keys, nodes, services and checks. Either all of its operations take effect, or none.",
+  names: {},
+  operations: {
+    "PUT /v1/txn": {
+      summary: "Run a transaction",
+      description:
+        "The body has at most 128 operations, each with one of the four fields. `stale` and `consistent` apply if all of them only read.",
+      acl: "Each change needs `key:write`, `node:write` or `service:write` for its record, and a denial is an error of that operation. The results show the records with `key:read`, `node:read` or `service:read`.",
+      uses: [reading, leaderHeaders, filtered],
+      body: decoded("TransactionOperation", {
+        "KV.Verb": oneOf(...verbs, ...keyVerbs),
+        "KV.Index": "The `ModifyIndex` that `cas`, `delete-cas` and `check-index` expect.",
+        "Node.Verb": oneOf(...verbs),
+        "Service.Verb": oneOf(...verbs),
+        "Check.Verb": oneOf(...verbs),
+      }),
+      answers: {
+        200: json(outcome, "All operations succeeded."),
+        409: json(outcome, "An operation failed, and nothing has changed."),
+      },
+    },
+  },
+};

@@ -1,0 +1,243 @@
+/** Raft, autopilot, gossip keys, snapshots and join codes. */
+import {
+  bytes,
+  dc,
+  decoded,
+  done,
+  flag,
+  indexHeader,
+  json,
+  leaderHeaders,
+  noAcl,
+  type Operation,
+  query,
+  reading,
+  stale,
+  type Topic,
+} from "../operation.ts";
+import { readMeta } from "../records.ts";
+import {
+  boolean,
+  duration,
+  each,
+  type Fields,
+  indexes,
+  int64,
+  integer,
+  list,
+  map,
+  named,
+  object,
+  oneOf,
+  orNull,
+  string,
+  stringMap,
+  strings,
+  time,
+  uint64,
+} from "../schema.ts";
+
+const raftServer = object({
+  ...each("ID Node Address ProtocolVersion", string),
+  ...each("Leader Voter", boolean),
+  "LastIndex?": int64,
+});
+
+const autopilot = object({
+  ...each("CleanupDeadServers DisableUpgradeMigration", boolean),
+  ...each("LastContactThreshold ServerStabilizationTime", duration),
+  ...each("MaxTrailingLogs MinQuorum", uint64),
+  ...each("RedundancyZoneTag UpgradeVersionTag", string),
+  ...indexes,
+});
+
+const server: Fields = {
+  ...each("ID Name Address Version", string),
+  LastContact: duration,
+  ...each("LastTerm LastIndex", int64),
+  Healthy: boolean,
+  StableSince: time,
+};
+
+const verdict: Fields = {
+  Healthy: boolean,
+  FailureTolerance: [integer, "The number of servers that may fail without an outage."],
+};
+
+const health = named(
+  "ClusterHealth",
+  "The health of the servers, as the leader judges it.",
+  object({ ...verdict, Servers: orNull(list(object({ ...server, SerfStatus: string, ...each("Leader Voter", boolean) }))) }),
+);
+
+const serverState = object({
+  ...server,
+  NodeStatus: string,
+  ReadReplica: boolean,
+  Status: oneOf("leader", "voter", "non-voter"),
+  Meta: stringMap,
+  NodeType: oneOf("voter", "read-replica"),
+});
+
+const state = object({
+  ...verdict,
+  OptimisticFailureTolerance: integer,
+  Servers: map(serverState),
+  Leader: string,
+  ...each("Voters ReadReplicas?", strings),
+});
+
+const keyring = object({
+  WAN: boolean,
+  ...each("Datacenter Segment", string),
+  "Messages?": stringMap,
+  Keys: [map(integer), "The number of members that have each key."],
+  "PrimaryKeys?": [map(integer), "The number of members that encrypt with each key."],
+  NumNodes: integer,
+});
+
+const counts = object({
+  ...each("Nodes Services ServiceInstances BillableServiceInstances", integer),
+  ConnectServiceInstances: map(integer),
+});
+const usage = object({
+  Usage: map(counts),
+  ...readMeta,
+  ...each("NotModified ResultsFilteredByACLs", boolean),
+  Backend: integer,
+});
+const joinCode = object({ ...each("ID Status", string), ...each("SecondsLeft Uses", integer), UsedBy: strings });
+
+const toRead = "`operator:read`.";
+const toWrite = "`operator:write`.";
+const toArchive = "`acl:write`, because a snapshot holds the secrets of all tokens.";
+const relayFactor = query("relay-factor", integer, "Makes each member also send its answer through so many others, from 0 to 5.");
+
+function changeKey(summary: string): Operation {
+  const body = decoded("GossipKey", { Key: "The key in Base64.", Token: "Ignored.", LocalOnly: "Ignored." });
+  return { summary, acl: "`keyring:write`.", uses: [relayFactor], body, answers: done };
+}
+
+export const operatorTopic: Topic = {
+  name: "Cluster operations",
+  description: "These routes inspect and change the servers, the gossip keys, snapshots and join codes.",
+  names: { id: "The ID of the join code." },
+  operations: {
+    "GET /v1/status/leader": {
+      summary: "Read the address of the leader",
+      acl: noAcl,
+      uses: [dc],
+      answers: { 200: json(string, "Its `ip:port`, or an empty string if there is no leader.") },
+    },
+    "GET /v1/status/peers": {
+      summary: "List the addresses of the Raft peers",
+      acl: noAcl,
+      uses: [dc],
+      answers: { 200: json(strings, "Each as `ip:port`.") },
+    },
+    "GET /v1/operator/raft/configuration": {
+      summary: "Read the Raft configuration",
+      acl: toRead,
+      uses: [reading],
+      answers: { 200: json(object({ Servers: list(raftServer), Index: int64 }), "The servers.") },
+    },
+    "DELETE /v1/operator/raft/peer": {
+      summary: "Remove a Raft peer",
+      acl: toWrite,
+      uses: [
+        query("id", string, "The ID of the server. Give either this or `address`."),
+        query("address", string, "Its `ip:port`."),
+        dc,
+      ],
+      answers: done,
+    },
+    "POST /v1/operator/raft/transfer-leader": {
+      summary: "Transfer the leadership",
+      acl: toWrite,
+      uses: [query("id", string, "The ID of the next leader. Without it, the leader chooses."), dc],
+      answers: { 200: json(object({ Success: boolean }), "The leadership was transferred.") },
+    },
+    "GET /v1/operator/autopilot/configuration": {
+      summary: "Read the settings of autopilot",
+      acl: toRead,
+      uses: [reading],
+      answers: { 200: json(autopilot, "The settings.") },
+    },
+    "PUT /v1/operator/autopilot/configuration": {
+      summary: "Replace the settings of autopilot",
+      description: "A field that the body lacks becomes zero.",
+      acl: toWrite,
+      uses: [query("cas", uint64, "Changes the settings only if this is their `ModifyIndex`."), dc],
+      body: decoded("AutopilotSettings"),
+      answers: { 200: json(boolean, "`false` if `cas` did not match.") },
+    },
+    "GET /v1/operator/autopilot/health": {
+      summary: "Read the health of the servers",
+      acl: toRead,
+      uses: [dc],
+      answers: {
+        200: json(health, "All servers are healthy."),
+        429: "A server is not healthy. The body is the same JSON, but declared as plain text.",
+      },
+    },
+    "GET /v1/operator/autopilot/state": {
+      summary: "Read the state of autopilot",
+      acl: toRead,
+      uses: [dc],
+      answers: { 200: json(state, "The servers by their IDs.") },
+    },
+    "GET /v1/operator/usage": {
+      summary: "Count nodes and services",
+      acl: toRead,
+      uses: [query("global", flag, "Counts in all known datacenters."), reading],
+      answers: { 200: json(usage, "The counts by datacenter.") },
+    },
+    "GET /v1/operator/keyring": {
+      summary: "List gossip keys",
+      acl: "`keyring:read`.",
+      uses: [query("local-only", boolean, "Asks only the LAN pool of this datacenter."), relayFactor],
+      answers: { 200: json(list(keyring), "One item for each gossip pool.") },
+    },
+    "POST /v1/operator/keyring": changeKey("Install a gossip key"),
+    "PUT /v1/operator/keyring": changeKey("Make a gossip key the primary one"),
+    "DELETE /v1/operator/keyring": changeKey("Remove a gossip key"),
+    "GET /v1/snapshot": {
+      summary: "Save a snapshot",
+      acl: toArchive,
+      uses: [dc, stale, indexHeader, leaderHeaders],
+      answers: {
+        200: {
+          description: "The state of the datacenter, as a compressed tar archive.",
+          content: { "application/x-gzip": bytes },
+        },
+      },
+    },
+    "PUT /v1/snapshot": {
+      summary: "Restore a snapshot",
+      description: "Replaces the whole state of the datacenter.",
+      acl: toArchive,
+      uses: [query("partial", flag, "Skips the parts of the snapshot that Proconsul does not support."), dc],
+      body: { content: { "application/octet-stream": bytes } },
+      answers: done,
+    },
+    "PUT /v1/operator/invites": {
+      summary: "Create a join code",
+      acl: "`operator:write` and `keyring:read`.",
+      uses: [
+        query("ttl", duration, "The time until the code expires. The default is `1h`, and the maximum `720h`."),
+        query("uses", integer, "The number of agents that may use it. The default is 1, and the maximum 1000."),
+      ],
+      answers: { 200: json(object({ ...each("ID Code", string), Encrypted: boolean }), "The code. It cannot be read again.") },
+    },
+    "GET /v1/operator/invites": {
+      summary: "List join codes",
+      acl: toRead,
+      answers: { 200: json(list(joinCode), "The codes, without their secrets.") },
+    },
+    "DELETE /v1/operator/invites/{id}": {
+      summary: "Revoke a join code",
+      acl: toWrite,
+      answers: { ...done, 404: "There is no such code." },
+    },
+  },
+};

@@ -1,0 +1,120 @@
+/** Prepared queries. */
+import {
+  blocking,
+  cached,
+  dc,
+  decoded,
+  done,
+  effective,
+  filtered,
+  indexHeader,
+  json,
+  leaderHeaders,
+  maxStale,
+  query,
+  reading,
+  type Topic,
+} from "../operation.ts";
+import { created, instance, readMeta } from "../records.ts";
+import { boolean, each, indexes, integer, list, named, object, orNull, string, stringMap, strings } from "../schema.ts";
+
+const dns = object({ TTL: string });
+
+const prepared = named(
+  "PreparedQuery",
+  "A stored lookup of a service.",
+  object({
+    ...each("ID Name Session", string),
+    Token: [string, "`<hidden>` unless the reader has `acl:write`."],
+    Template: object({ ...each("Type Regexp", string), RemoveEmptyTags: boolean }),
+    Service: object({
+      Service: string,
+      Failover: object({ NearestN: integer, Datacenters: orNull(strings), "Targets?": list(object({ Datacenter: string })) }),
+      ...each("OnlyPassing Connect", boolean),
+      Near: string,
+      ...each("IgnoreCheckIDs Tags", orNull(strings)),
+      ...each("NodeMeta ServiceMeta", orNull(stringMap)),
+    }),
+    DNS: dns,
+    ...indexes,
+  }),
+);
+
+const executed = object({
+  Service: string,
+  Nodes: list(instance),
+  DNS: dns,
+  Datacenter: [string, "The datacenter of the instances."],
+  Failovers: [integer, "The number of other datacenters that were asked."],
+  ...readMeta,
+});
+
+const body = decoded("QueryDefinition", {
+  Name: "Lets clients execute the query by name, and in DNS as `NAME.query.consul`.",
+  Session: "The query is deleted when this session ends.",
+  Token: "The query runs with this token instead of the caller's.",
+  "Template.Type": "`name_prefix_match` makes the query match all names that begin with its own.",
+  "Service.Service": "Required. The name of the service.",
+  "Service.Failover": "The datacenters to ask if this one has no healthy instance.",
+  "Service.OnlyPassing": "Also leaves out the instances with a warning.",
+  "Service.Tags": "An instance must have these tags, and none of those that begin with `!`.",
+});
+
+const toWrite = "`query:write` for the name of the query, if it has one.";
+const toRead = "`query:read` for the name of the query, or `acl:write`.";
+const missing = { 404: "There is no such query." };
+const once = [reading, maxStale, indexHeader, leaderHeaders, effective, filtered];
+
+export const queryTopic: Topic = {
+  name: "Prepared queries",
+  description: "A prepared query is a stored lookup of healthy instances, which can fail over to other datacenters.",
+  names: { query: "The ID of the query. `execute` and `explain` also take a name." },
+  operations: {
+    "POST /v1/query": {
+      summary: "Create a prepared query",
+      acl: toWrite,
+      uses: [dc],
+      body,
+      answers: { 200: json(created, "The ID of the query.") },
+    },
+    "GET /v1/query": {
+      summary: "List prepared queries",
+      acl: "Shows the queries with `query:read` for their names, or all with `acl:write`.",
+      uses: [blocking, effective],
+      answers: { 200: json(list(prepared), "The queries.") },
+    },
+    "GET /v1/query/{query}": {
+      summary: "Read a prepared query",
+      acl: toRead,
+      uses: [blocking, effective],
+      answers: { 200: json(list(prepared), "A list with the query."), ...missing },
+    },
+    "PUT /v1/query/{query}": { summary: "Replace a prepared query", acl: toWrite, uses: [dc], body, answers: done },
+    "DELETE /v1/query/{query}": { summary: "Delete a prepared query", acl: toWrite, uses: [dc], answers: done },
+    "GET /v1/query/{query}/execute": {
+      summary: "Execute a prepared query",
+      acl: "Shows the instances with `node:read` and `service:read`. If the query has a token, that one counts.",
+      uses: [
+        query("limit", integer, "The largest number of instances."),
+        query(
+          "near",
+          string,
+          "Sorts by the round-trip time from this node, from `_agent`, or with `_ip` from the caller's node.",
+        ),
+        query("connect", boolean, "Finds mesh endpoints instead of plain instances."),
+        ...once,
+        cached,
+      ],
+      answers: { 200: json(executed, "The healthy instances."), ...missing },
+    },
+    "GET /v1/query/{query}/explain": {
+      summary: "Explain a prepared query",
+      acl: toRead,
+      uses: once,
+      answers: {
+        200: json(object({ Query: prepared, ...readMeta }), "The query that the name finds, with its template filled in."),
+        ...missing,
+      },
+    },
+  },
+};
