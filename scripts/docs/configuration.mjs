@@ -95,10 +95,13 @@ function allSections(tables) {
   return [...sections, { title: "Keys without effect", entries: rest.sort(([left], [right]) => (left < right ? -1 : 1)) }];
 }
 
+/** core/config/plugins.ts reads this key before the table of keys applies. */
+const pluginsRow = { key: "plugins", type: "object", reloadable: false, status: "built", flag: "plugin" };
+
 /** Both names of a renamed key have the same default. */
 function agentRows({ configKeys, renamedKeys }) {
   const defaultOf = (key) => configKeys.find((row) => row.key === key).default;
-  return configKeys.map((row) => ({ ...row, default: defaultOf(renamedKeys.get(row.key) ?? row.key) }));
+  return [...configKeys.map((row) => ({ ...row, default: defaultOf(renamedKeys.get(row.key) ?? row.key) })), pluginsRow];
 }
 
 function definitionRows({ serviceKeys, checkKeys }) {
