@@ -7,6 +7,7 @@ import { longSubjects } from "./commits.mjs";
 import { read, sources } from "./sources.mjs";
 import { crowdedFolders, missingPaths, plantedDiagram, plantedMissingPath, wrongLayers } from "./structure.mjs";
 import { foreignText, importsByPath, plantedForeignText, plantedPath } from "./text.mjs";
+import { plantedVersion, staleVersions, versionedFiles } from "./version.mjs";
 import { plantedWord, retiredWords } from "./words.mjs";
 
 export const biome = "node_modules/@biomejs/biome/bin/biome";
@@ -38,6 +39,7 @@ export const gates = {
     "paths in comments and documents exist": () => search(prose(), missingPaths, plantedMissingPath),
     "the core has few folders, each with few files": () => crowdedFolders(sources(["core"], /\.ts$/).map(({ file }) => file)),
     "ARCHITECTURE.md shows the real layers": () => search([read("ARCHITECTURE.md")], wrongLayers, plantedDiagram),
+    "the version is that of package.json": () => search(versionedFiles(), staleVersions, plantedVersion),
     "short subjects of commits": longSubjects,
   },
   reference: {

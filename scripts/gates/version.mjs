@@ -1,0 +1,40 @@
+// package.json is the source of the version. This file knows where the copies are.
+import { readdirSync } from "node:fs";
+import { read, sources } from "./sources.mjs";
+
+const number = String.raw`\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)\.?\d+)?`;
+
+/** The text that stands before a copy. "Proconsul 0.1.0" is none: prose may name any release. */
+const beforeCopy = [
+  String.raw`"name": "(?:proconsul|@proconsul/agent)",\s+"version": "`,
+  'proconsulVersion = "',
+  "proconsul[-_:@=]",
+  "Proconsul v",
+  `Proconsul"?: ["']`,
+];
+const copy = new RegExp(`(?<=${beforeCopy.join("|")})${number}`, "g");
+
+/** Prose gives only two numbers, as in "is at version 0.2". */
+const shortCopy = /(?<=\bis\s(?:at\s)?version\s|版本[是为]? ?)0\.\d+(?!\.?\d)|(?<![\d.])0\.\d+(?= ?版)/g;
+
+export const plantedVersion = "npm install ./proconsul-0.0.1.tgz";
+
+export const currentVersion = () => JSON.parse(read("package.json").text).version;
+
+/** All files that may have a copy. The changelog is about earlier releases, too. */
+export function versionedFiles() {
+  const top = readdirSync(".").filter((name) => name.endsWith(".md") && name !== "CHANGELOG.md");
+  const code = ["package-lock.json", "deno.json", "core/version.ts", "tests/cases/cli/agent.txt"];
+  return [...[...code, ...top].map(read), ...sources(["docs", "examples"], /\.(?:md|json|yaml)$/)];
+}
+
+export function withCurrentVersion(text) {
+  const version = currentVersion();
+  return text.replace(copy, version).replace(shortCopy, version.split(".", 2).join("."));
+}
+
+export function staleVersions({ file, text }) {
+  const wanted = withCurrentVersion(text).split("\n");
+  const advice = `the version is ${currentVersion()}; run \`npm run version\``;
+  return text.split("\n").flatMap((line, at) => (line === wanted[at] ? [] : `${file}:${at + 1}: ${advice}`));
+}
