@@ -19,6 +19,8 @@ const rows = [
   // It installs VitePress, and builds the whole site.
   { files: /^console\/docs-site$/, once: "long" },
   { files: /^clusters\/(?:tutorials|large-writes)$/, once: "long" },
+  // It builds everything, and each part has a test in --all.
+  { files: /^targets\/release$/, once: "long" },
 
   { files: /^(?:interop|targets)\//, once: "all" },
   { files: /^console\//, once: "all" },
@@ -78,7 +80,7 @@ const rows = [
 const drivenByNode = /^(?:program|clusters|interop|console|targets)\/|^docs\/(?!translations)/;
 
 /** These tests create network interfaces, or need a fixed address. Others must not see either. */
-const ownNetwork = /^(?:clusters\/partition|program\/(?:mdns|data-format))$/;
+const ownNetwork = /^(?:clusters\/partition|program\/(?:mdns|data-format)|targets\/(?:container|compose))$/;
 
 /** These tests also run with single executables. They cover what such a file could lack. */
 const ofExecutables = /^program\/(?:server|plugins|console-page|process)$/;

@@ -14,6 +14,8 @@ import { consulPath, temporaryFolder } from "./program.ts";
 
 export interface Machine {
   readonly address: string;
+  /** Its name for `ip netns`. */
+  readonly namespace: string;
   /** Runs `consul` on this machine. For `RunningAgent.start`. */
   readonly command: string;
 }
@@ -102,7 +104,7 @@ export class Network {
       const command = join(folder, name);
       writeFileSync(command, `#!/bin/sh\nexec ip netns exec ${name} ${consulPath} "$@"\n`);
       chmodSync(command, 0o755);
-      return { address, command };
+      return { address, namespace: name, command };
     });
   }
 

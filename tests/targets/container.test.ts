@@ -1,0 +1,136 @@
+/** The entry point of the container image, with each form of docs/guides/container.md. */
+import { chmodSync, readdirSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { before } from "node:test";
+import { Container, missingForContainers, runContainer } from "../support/container.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { type Machine, Network } from "../support/network.ts";
+import { temporaryFolder } from "../support/program.ts";
+import { insist } from "../support/wait-limit.ts";
+
+interface Self {
+  readonly Config: { readonly Datacenter: string };
+  readonly DebugConfig: { readonly DataDir: string; readonly DevMode: boolean; readonly BindAddr: string; HTTPAddrs: string[] };
+}
+
+const self = async (container: Container) => (await container.json("/v1/agent/self")) as Self;
+const ownerOf = (...path: string[]): number => statSync(join(...path)).uid;
+
+/** A folder that only root can enter, with these files. */
+function folderWith(files: Readonly<Record<string, string>> = {}): string {
+  const folder = temporaryFolder();
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text, { mode: 0o644 });
+  return folder;
+}
+
+describe("the container's entry point", { skip: missingForContainers() }, () => {
+  let machine: Machine;
+  before(async () => {
+    machine = (await Network.create(1)).machines[0] as Machine;
+  });
+
+  it("starts a dev agent that others can reach if there is no command, and not as root", async (test) => {
+    const container = await Container.run(test, { machine, command: [] });
+    assert.equal((await self(container)).DebugConfig.DevMode, true);
+    assert.deepEqual(container.status("Uid"), ["100", "100", "100", "100"]);
+    assert.deepEqual([container.status("Groups"), container.status("CapEff")], [["1000"], ["0000000000000000"]]);
+  });
+
+  for (const words of [["agent"], ["consul", "agent"]])
+    it(`gives \`${words.join(" ")}\` both volumes and CONSUL_LOCAL_CONFIG`, async (test) => {
+      const [data, config] = [folderWith({ left: "" }), folderWith({ "web.hcl": 'service { name = "web" }' })];
+      const container = await Container.run(test, {
+        machine,
+        command: [...words, "-client", "0.0.0.0"],
+        environment: { CONSUL_LOCAL_CONFIG: '{"datacenter": "east", "node_meta": {"text": "a\\nb $HOME"}}' },
+        volumes: [`${data}:/consul/data`, `${config}:/consul/config`],
+      });
+      assert.equal((await self(container)).Config.Datacenter, "east");
+      assert.deepEqual(Object.keys((await container.json("/v1/agent/services")) as object), ["web"]);
+      assert.deepEqual([ownerOf(data, "node-id"), ownerOf(data, "left"), ownerOf(config, "web.hcl")], [100, 100, 0]);
+      assert.equal(statSync(join(config, "local.json")).mode & 0o777, 0o600);
+    });
+
+  it("adds no folder to a `consul agent` that names its configuration", async (test) => {
+    const config = folderWith({ "mine.hcl": 'data_dir = "/consul/data/mine"', "other.hcl": "not for this agent" });
+    const command = ["consul", "agent", "-client=0.0.0.0", "-config-file", "/consul/config/mine.hcl"];
+    const container = await Container.run(test, { machine, command, volumes: [`${config}:/consul/config`] });
+    assert.equal((await self(container)).DebugConfig.DataDir, "/consul/data/mine");
+  });
+
+  it("lets the flags of the command win, and accepts a read-only folder that is named twice", async (test) => {
+    const config = folderWith({ "web.hcl": 'service { name = "web" check { ttl = "1m" } }' });
+    chmodSync(config, 0o755);
+    const command = ["agent", "-client=0.0.0.0", "-data-dir=/consul/other", "-config-dir=/consul/config"];
+    const container = await Container.run(test, { machine, command, volumes: [`${config}:/consul/config:ro`] });
+    assert.equal((await self(container)).DebugConfig.DataDir, "/consul/other");
+    assert.deepEqual(Object.keys((await container.json("/v1/agent/checks")) as object), ["service:web"]);
+  });
+
+  it("binds to the addresses of the named interfaces", async (test) => {
+    const environment = { CONSUL_BIND_INTERFACE: "lo", CONSUL_CLIENT_INTERFACE: "eth0" };
+    const { DebugConfig } = await self(await Container.run(test, { machine, command: ["agent"], environment }));
+    assert.deepEqual([DebugConfig.BindAddr, DebugConfig.HTTPAddrs], ["127.0.0.1", [`tcp://${machine.address}:8500`]]);
+  });
+
+  it("stops if an interface is missing, or CONSUL_LOCAL_CONFIG cannot be saved", async () => {
+    const volumes = [`${folderWith()}:/consul/config:ro`];
+    for (const name of ["CONSUL_BIND_INTERFACE", "CONSUL_CLIENT_INTERFACE", "CONSUL_LOCAL_CONFIG"]) {
+      const { code, stderr } = await runContainer({ machine, command: ["agent"], environment: { [name]: "eth9" }, volumes });
+      assert.match(stderr, new RegExp(`^docker-entrypoint.sh: ${name} .*\n$`, "m"));
+      assert.equal(code, 1);
+    }
+  });
+
+  it("runs subcommands of consul, even where the system has a program of that name", async () => {
+    const output = async (...command: string[]) => (await runContainer({ machine, command })).stdout;
+    for (const command of [["version"], ["--version"], ["consul", "version"]])
+      assert.match(await output(...command), /^Consul v/);
+    assert.match(await output("join", "-h"), /^Usage: consul join/);
+  });
+
+  it("runs any other command as it is, with its exit code", async () => {
+    const command = ["sh", "-c", 'id -u; echo "$0"; cat /consul/config/local.json; exit 7', "two  words"];
+    const { code, stdout } = await runContainer({ machine, command, environment: { CONSUL_LOCAL_CONFIG: "{}" } });
+    assert.deepEqual([code, stdout], [7, "0\ntwo  words\n{}\n"]);
+  });
+
+  it("forwards signals: SIGHUP reloads, and SIGTERM ends the agent in order", async (test) => {
+    const config = folderWith();
+    const command = ["agent", "-client=0.0.0.0"];
+    const container = await Container.run(test, { machine, command, volumes: [`${config}:/consul/config`] });
+    writeFileSync(join(config, "web.hcl"), 'service { name = "web" }', { mode: 0o644 });
+    container.signal("SIGHUP");
+    await insist(
+      () => container.request("GET", "/v1/agent/service/web"),
+      ({ status }) => status === 200,
+    );
+    container.signal("SIGTERM");
+    assert.equal((await container.ended()).code, 0);
+    assert.match(container.output, /Gracefully shutting down/);
+  });
+
+  for (const [how, options, uid] of [
+    ["--user", { privileges: ["--reuid=100", "--regid=1000", "--clear-groups"] }, "100"],
+    ["CONSUL_UID", { environment: { CONSUL_UID: "1234", CONSUL_GID: "1234" } }, "1234"],
+    ["CONSUL_DISABLE_PERM_MGMT", { environment: { CONSUL_DISABLE_PERM_MGMT: "" } }, "0"],
+  ] as const)
+    it(`runs the agent as the user that ${how} chooses`, async (test) => {
+      const container = await Container.run(test, { machine, command: ["agent"], ...options });
+      assert.equal(container.status("Uid")[0], uid);
+    });
+
+  it("keeps added groups, uses other folders, and opens port 53 if that is allowed", async (test) => {
+    const folder = folderWith();
+    chmodSync(folder, 0o755);
+    const container = await Container.run(test, {
+      machine,
+      command: ["agent", "-dns-port=53"],
+      environment: { CONSUL_ALLOW_PRIVILEGED_PORTS: "", CONSUL_DATA_DIR: "/mnt/data", CONSUL_CONFIG_DIR: "/mnt/config" },
+      volumes: [`${folder}:/mnt`],
+      privileges: ["--groups=0,999"],
+    });
+    assert.deepEqual([container.status("Groups"), container.status("CapEff")], [["999", "1000"], ["0000000000000400"]]);
+    assert.deepEqual([readdirSync(folder), ownerOf(folder, "data/node-id")], [["config", "data"], 100]);
+  });
+});
