@@ -34,6 +34,11 @@ export function findNomadOrVault(name: "nomad" | "vault"): Found {
   return findAmongPeers([`nomad-and-vault/bin/${name}`], `${name} is not there (scripts/nomad-and-vault brings it)`);
 }
 
+/** Like {@link findPeer}, for the program that checks the rules of Prometheus. */
+export function findPromtool(): Found {
+  return findAmongPeers(["bin/promtool"], "promtool is not there (scripts/promtool brings it)");
+}
+
 function findAmongPeers(candidates: readonly string[], missing: string): Found {
   const folder = process.env["PEERS"] ?? join(homedir(), ".peers");
   const path = candidates.map((candidate) => join(folder, candidate)).find((candidate) => existsSync(candidate));

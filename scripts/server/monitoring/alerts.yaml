@@ -1,0 +1,102 @@
+# Prometheus alert rules for Proconsul. docs/guides/monitoring.md explains them. They expect one
+# scrape job for each datacenter, with a name that begins with "consul".
+groups:
+  - name: proconsul
+    rules:
+      - alert: ConsulAgentDown
+        expr: up{job=~"consul.*"} == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Prometheus cannot read the metrics of {{ $labels.instance }}."
+
+      # Without this rule, a wrong setting would silence most of the others.
+      - alert: ConsulMetricsMissing
+        expr: up{job=~"consul.*"} == 1 unless on (job, instance) consul_version
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} uses other names for its gauges. Set telemetry.disable_hostname."
+
+      - alert: ConsulNoLeader
+        expr: max by (job) (consul_server_isLeader) == 0
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} has no leader, so nothing can be written."
+
+      # A former leader shows its last values until they expire, so only the current one counts.
+      - alert: ConsulServerUnhealthy
+        expr: max by (job) (consul_autopilot_healthy and on (job, instance) consul_server_isLeader == 1) == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "A server of {{ $labels.job }} is down or behind."
+
+      - alert: ConsulNoFailureTolerance
+        expr: max by (job) (consul_autopilot_failure_tolerance and on (job, instance) consul_server_isLeader == 1) == 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "The next failure of a server stops {{ $labels.job }}."
+
+      # The agent hides a counter between events, and increase() would extrapolate over the gaps.
+      - alert: ConsulFrequentElections
+        expr: sum by (job) (changes(consul_raft_state_candidate[15m])) >= 3
+        labels: { severity: warning }
+        annotations:
+          summary: "The servers of {{ $labels.job }} keep starting elections."
+
+      - alert: ConsulFollowersSlow
+        expr: consul_raft_leader_lastContact{quantile="0.9"} > 1000
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "A follower has not answered the leader {{ $labels.instance }} for over a second."
+
+      - alert: ConsulCommitsSlow
+        expr: rate(consul_raft_commitTime_sum[5m]) / rate(consul_raft_commitTime_count[5m]) > 100
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "A commit at {{ $labels.instance }} takes over 100 ms on average."
+
+      - alert: ConsulMemoryHigh
+        expr: consul_memory_used_bytes / consul_memory_limit_bytes > 0.7
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory for data. Writes are refused at 85%."
+
+      # The counter appears with the first refusal, which increase() does not see.
+      - alert: ConsulWritesRefused
+        expr: >-
+          increase(consul_memory_refused_writes[5m]) > 0
+          or (consul_memory_refused_writes unless consul_memory_refused_writes offset 5m)
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} refuses writes because its memory is full."
+
+      # A client agent's certificate from auto_encrypt lives three days, and renews itself.
+      - alert: ConsulCertificateExpiresSoon
+        expr: >-
+          consul_agent_tls_cert_expiry < 30 * 86400
+            and on (job, instance) (consul_agent_tls_cert_expiry > 3 * 86400 or consul_server_isLeader)
+          or consul_agent_tls_ca_expiry < 30 * 86400
+          or consul_agent_tls_https_cert_expiry < 30 * 86400
+          or consul_agent_tls_https_ca_expiry < 30 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A certificate or CA of {{ $labels.instance }} expires within 30 days."
+
+      - alert: ConsulCertificateExpiresNow
+        expr: >-
+          consul_agent_tls_cert_expiry < 6 * 3600
+          or consul_agent_tls_ca_expiry < 6 * 3600
+          or consul_agent_tls_https_cert_expiry < 6 * 3600
+          or consul_agent_tls_https_ca_expiry < 6 * 3600
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "A certificate or CA of {{ $labels.instance }} expires within 6 hours, or has expired."

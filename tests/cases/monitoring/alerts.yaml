@@ -1,0 +1,147 @@
+# Input for `promtool test rules`; tests/program/monitoring.test.ts runs it. A series has one value
+# for each minute. "1x5" is six times 1, and "_" is a scrape without the series.
+rule_files: [../../../scripts/server/monitoring/alerts.yaml]
+evaluation_interval: 1m
+tests:
+  - name: an agent that is down, and one whose gauges have its host name
+    interval: 1m
+    input_series:
+      - { series: 'up{job="consul", instance="s1"}', values: "1x10" }
+      - { series: 'consul_version{job="consul", instance="s1"}', values: "1x10" }
+      - { series: 'up{job="consul", instance="s2"}', values: "0x10" }
+      - { series: 'up{job="consul", instance="s3"}', values: "1x10" }
+      - { series: 'consul_s3_version{job="consul", instance="s3"}', values: "1x10" }
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: ConsulAgentDown
+        exp_alerts:
+          - exp_labels: { severity: warning, job: consul, instance: s2 }
+            exp_annotations: { summary: "Prometheus cannot read the metrics of s2." }
+      - eval_time: 6m
+        alertname: ConsulMetricsMissing
+        exp_alerts:
+          - exp_labels: { severity: warning, job: consul, instance: s3 }
+            exp_annotations: { summary: "s3 uses other names for its gauges. Set telemetry.disable_hostname." }
+
+  - name: a change of the leader is no alert, but its loss is
+    interval: 1m
+    input_series:
+      - { series: 'consul_server_isLeader{job="consul", instance="s1"}', values: "1 0 0 0 0 0" }
+      - { series: 'consul_server_isLeader{job="consul", instance="s2"}', values: "0 0 1 1 0 0" }
+    alert_rule_test:
+      - { eval_time: 1m, alertname: ConsulNoLeader, exp_alerts: [] }
+      - { eval_time: 3m, alertname: ConsulNoLeader, exp_alerts: [] }
+      - eval_time: 5m
+        alertname: ConsulNoLeader
+        exp_alerts:
+          - exp_labels: { severity: critical, job: consul }
+            exp_annotations: { summary: "consul has no leader, so nothing can be written." }
+
+  - name: only the current leader judges the servers
+    interval: 1m
+    input_series:
+      - { series: 'consul_server_isLeader{job="consul", instance="s1"}', values: "0x20" }
+      - { series: 'consul_autopilot_healthy{job="consul", instance="s1"}', values: "0x9 1x10" }
+      - { series: 'consul_autopilot_failure_tolerance{job="consul", instance="s1"}', values: "0x9 1x10" }
+      - { series: 'consul_server_isLeader{job="consul", instance="s2"}', values: "1x20" }
+      - { series: 'consul_autopilot_healthy{job="consul", instance="s2"}', values: "1x9 0x10" }
+      - { series: 'consul_autopilot_failure_tolerance{job="consul", instance="s2"}', values: "1x9 0x10" }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: ConsulServerUnhealthy, exp_alerts: [] }
+      - { eval_time: 9m, alertname: ConsulNoFailureTolerance, exp_alerts: [] }
+      - eval_time: 12m
+        alertname: ConsulServerUnhealthy
+        exp_alerts:
+          - exp_labels: { severity: warning, job: consul }
+            exp_annotations: { summary: "A server of consul is down or behind." }
+      - eval_time: 15m
+        alertname: ConsulNoFailureTolerance
+        exp_alerts:
+          - exp_labels: { severity: critical, job: consul }
+            exp_annotations: { summary: "The next failure of a server stops consul." }
+
+  - name: elections count across the gaps of their counters
+    interval: 1m
+    input_series:
+      - { series: 'consul_raft_state_candidate{job="consul", instance="s1"}', values: "1 stale _ 2 stale _ _ 3 stale" }
+      - { series: 'consul_raft_state_candidate{job="consul", instance="s2"}', values: "_ 4 stale _ _ _ _ _ _ 5 stale" }
+    alert_rule_test:
+      - { eval_time: 8m, alertname: ConsulFrequentElections, exp_alerts: [] }
+      - eval_time: 10m
+        alertname: ConsulFrequentElections
+        exp_alerts:
+          - exp_labels: { severity: warning, job: consul }
+            exp_annotations: { summary: "The servers of consul keep starting elections." }
+      - { eval_time: 30m, alertname: ConsulFrequentElections, exp_alerts: [] }
+
+  - name: slow followers and slow commits
+    interval: 1m
+    input_series:
+      - { series: 'consul_raft_leader_lastContact{job="consul", instance="s1", quantile="0.9"}', values: "450x9 1500x20" }
+      - { series: 'consul_raft_commitTime_count{job="consul", instance="s1"}', values: "0+10x30" }
+      - { series: 'consul_raft_commitTime_sum{job="consul", instance="s1"}', values: "0+50x14 2700+2000x15" }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: ConsulFollowersSlow, exp_alerts: [] }
+      - eval_time: 12m
+        alertname: ConsulFollowersSlow
+        exp_alerts:
+          - exp_labels: { severity: warning, job: consul, instance: s1, quantile: "0.9" }
+            exp_annotations: { summary: "A follower has not answered the leader s1 for over a second." }
+      - { eval_time: 14m, alertname: ConsulCommitsSlow, exp_alerts: [] }
+      - eval_time: 30m
+        alertname: ConsulCommitsSlow
+        exp_alerts:
+          - exp_labels: { severity: warning, job: consul, instance: s1 }
+            exp_annotations: { summary: "A commit at s1 takes over 100 ms on average." }
+
+  - name: memory fills up, and the very first refusal is an alert
+    interval: 1m
+    input_series:
+      - { series: 'consul_memory_limit_bytes{job="consul", instance="s1"}', values: "100x30" }
+      - { series: 'consul_memory_used_bytes{job="consul", instance="s1"}', values: "60x9 75x20" }
+      - { series: 'consul_memory_refused_writes{job="consul", instance="s1"}', values: "_x10 1x14 2x5" }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: ConsulMemoryHigh, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: ConsulMemoryHigh
+        exp_alerts:
+          - exp_labels: { severity: warning, job: consul, instance: s1 }
+            exp_annotations: { summary: "s1 uses 75% of its memory for data. Writes are refused at 85%." }
+      - { eval_time: 9m, alertname: ConsulWritesRefused, exp_alerts: [] }
+      - eval_time: 10m
+        alertname: ConsulWritesRefused
+        exp_alerts:
+          - exp_labels: { severity: critical, job: consul, instance: s1 }
+            exp_annotations: { summary: "s1 refuses writes because its memory is full." }
+      - { eval_time: 20m, alertname: ConsulWritesRefused, exp_alerts: [] }
+      - eval_time: 26m
+        alertname: ConsulWritesRefused
+        exp_alerts:
+          - exp_labels: { severity: critical, job: consul, instance: s1 }
+            exp_annotations: { summary: "s1 refuses writes because its memory is full." }
+
+  - name: certificates expire, but one of auto_encrypt is an alert only in its last hours
+    interval: 1m
+    input_series:
+      - { series: 'consul_server_isLeader{job="consul", instance="server"}', values: "0x10" }
+      - { series: 'consul_agent_tls_cert_expiry{job="consul", instance="server"}', values: "172800x10" }
+      - { series: 'consul_agent_tls_cert_expiry{job="consul", instance="new"}', values: "31000000x10" }
+      - { series: 'consul_agent_tls_cert_expiry{job="consul", instance="old"}', values: "864000x10" }
+      - { series: 'consul_agent_tls_cert_expiry{job="consul", instance="renewing"}', values: "172800x10" }
+      - { series: 'consul_agent_tls_cert_expiry{job="consul", instance="stuck"}', values: "3600x10" }
+      - { series: 'consul_agent_tls_ca_expiry{job="consul", instance="old-ca"}', values: "864000x10" }
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: ConsulCertificateExpiresSoon
+        exp_alerts:
+          - exp_labels: { severity: warning, job: consul, instance: server }
+            exp_annotations: { summary: "A certificate or CA of server expires within 30 days." }
+          - exp_labels: { severity: warning, job: consul, instance: old }
+            exp_annotations: { summary: "A certificate or CA of old expires within 30 days." }
+          - exp_labels: { severity: warning, job: consul, instance: old-ca }
+            exp_annotations: { summary: "A certificate or CA of old-ca expires within 30 days." }
+      - eval_time: 6m
+        alertname: ConsulCertificateExpiresNow
+        exp_alerts:
+          - exp_labels: { severity: critical, job: consul, instance: stuck }
+            exp_annotations: { summary: "A certificate or CA of stuck expires within 6 hours, or has expired." }

@@ -1,0 +1,92 @@
+/** The alert rules and the dashboard of docs/guides/monitoring.md, with promtool and agents. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { load } from "js-yaml";
+import { testAuthority } from "../support/certificates.ts";
+import { Group } from "../support/group.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { findPromtool } from "../support/peer.ts";
+import { root, RunningAgent, run, temporaryFolder } from "../support/program.ts";
+import { tlsFiles } from "../support/tls-files.ts";
+import { insist } from "../support/wait-limit.ts";
+
+interface Query {
+  readonly expr: string;
+}
+
+const text = (path: string): string => readFileSync(join(root, path), "utf8");
+const rulesFile = "scripts/server/monitoring/alerts.yaml";
+const { groups } = load(text(rulesFile)) as { groups: { rules: (Query & { alert: string })[] }[] };
+const rules = groups.flatMap((group) => group.rules);
+const dashboard = text("scripts/server/monitoring/dashboard.json");
+const queries = (JSON.parse(dashboard).panels as { targets: Query[] }[]).flatMap(({ targets }) => targets);
+const guide = text("docs/guides/monitoring.md");
+const listing = (language: string): string => new RegExp(`\`\`\`${language}\n(.*?)\`\`\``, "s").exec(guide)?.[1] ?? "";
+
+const found = findPromtool();
+if ("missing" in found) console.log(`SKIPPED: ${found.missing}`);
+const promtool = "path" in found ? found.path : "";
+
+describe("promtool", { skip: "missing" in found && found.missing }, () => {
+  async function accepts(...args: readonly string[]): Promise<void> {
+    const { code, stdout, stderr } = await run(promtool, args, { cwd: root });
+    assert.equal(code, 0, stdout + stderr);
+  }
+
+  function fileWith(content: string): string {
+    const file = join(temporaryFolder(), "file.yaml");
+    writeFileSync(file, content);
+    return file;
+  }
+
+  it("accepts the rules", () => accepts("check", "rules", "--lint-fatal", rulesFile));
+
+  it("sees each alert fire when it should, and not before", () => accepts("test", "rules", "tests/cases/monitoring/alerts.yaml"));
+
+  it("accepts the guide's configuration", () => accepts("check", "config", "--syntax-only", fileWith(listing("yaml"))));
+
+  it("accepts the queries of the dashboard", () => {
+    const recorded = queries.map(({ expr }, at) => ({ record: `query${at}`, expr: expr.replaceAll("$__rate_interval", "1m") }));
+    return accepts("check", "rules", fileWith(JSON.stringify({ groups: [{ name: "dashboard", rules: recorded }] })));
+  });
+});
+
+/** Starts an agent with certificates of their own for HTTPS, and fills its memory. */
+async function startFullAgent(hcl: string): Promise<RunningAgent> {
+  const [folder, authority] = [temporaryFolder(), await testAuthority()];
+  const files = () => tlsFiles(folder, authority, { role: "server" });
+  writeFileSync(join(folder, "tls.json"), JSON.stringify({ tls: { defaults: await files(), https: await files() } }));
+  const args = ["-dev", `-hcl=${hcl}`, `-config-file=${folder}/tls.json`];
+  const agent = await RunningAgent.start({ args, env: { CONSUL_MEMORY_MIB: "200" } });
+  let key = 0;
+  await insist(
+    () => agent.request("PUT", `/v1/kv/${key++}`, "x".repeat(500_000)),
+    ({ status }) => status === 507,
+  );
+  return agent;
+}
+
+describe("the alert rules and the dashboard", () => {
+  it("name only metrics that agents emit with the guide's configuration", async (test) => {
+    const [group, full] = await Promise.all([Group.start({ hcl: listing("hcl") }), startFullAgent(listing("hcl"))]);
+    test.after(() => Promise.all([group.stop(), full.stop()]));
+    const missing = new Set([...rules.map(({ expr }) => expr), dashboard].join(" ").match(/\bconsul_\w+/g));
+    assert.ok(missing.has("consul_autopilot_healthy") && missing.has("consul_state_nodes"));
+    const scrape = async (): Promise<string[]> => {
+      for (const agent of [full, ...group.servers.map((server) => server.agent)]) {
+        const { body } = await agent.request("GET", "/v1/agent/metrics?format=prometheus");
+        for (const name of body.match(/^\w+/gm) ?? []) missing.delete(name);
+      }
+      return [...missing];
+    };
+    await insist(scrape, ({ length }) => length === 0);
+  });
+
+  it("have a guide that lists every alert", () => {
+    const listed = [...guide.matchAll(/^\| `(Consul\w+)`/gm)].map(([, name]) => name);
+    assert.deepEqual(
+      listed,
+      rules.map(({ alert }) => alert),
+    );
+  });
+});
