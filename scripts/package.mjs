@@ -5,11 +5,12 @@ import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { documentFiles } from "./documents.mjs";
 import { licences } from "./licences.mjs";
 
 process.chdir(join(dirname(fileURLToPath(import.meta.url)), ".."));
 const out = `.build/package-${process.pid}`;
-const { name, version, description, license, type, engines, exports, optionalDependencies } = JSON.parse(
+const { name, version, description, keywords, license, type, engines, exports, optionalDependencies } = JSON.parse(
   readFileSync("package.json", "utf8"),
 );
 
@@ -57,23 +58,19 @@ try {
   run(process.execPath, "node_modules/@typescript/native-preview/bin/tsgo", "-p", join(out, "types.json"));
   for (const source of sources) copyTypes(source.replace(/\.ts$/, ".d.ts"));
   cpSync("dist", join(out, "dist"), { recursive: true, filter: (file) => !file.includes("/.") });
-  for (const file of ["README.md", "SECURITY.md", "LICENSE"]) cpSync(file, join(out, file));
-  // The README links the guides.
-  cpSync("docs", join(out, "docs"), {
-    recursive: true,
-    filter: (file) => !/pictures|playground\.html|node_modules|\/\./.test(file),
-  });
+  const documents = documentFiles();
+  for (const file of documents) cpSync(file, join(out, file));
   writeFileSync(join(out, "LICENSES-OF-LIBRARIES.md"), licences());
 
   for (const entry of Object.values(exports)) entry.types = entry.types.replace(/^\.\/(.*)\.ts$/, "./types/$1.d.ts");
   const manifest = {
-    ...{ name, version, description, license, type, engines },
+    ...{ name, version, description, keywords, license, type, engines },
     bin: { consul: launcher },
     // Only systemd's units of the type "notify" need it, so it is not installed by itself.
     peerDependencies: optionalDependencies,
     peerDependenciesMeta: Object.fromEntries(Object.keys(optionalDependencies).map((name) => [name, { optional: true }])),
     exports: { ...exports, "./consul": `./${launcher}`, "./package.json": "./package.json" },
-    files: ["dist", "docs", "types", "SECURITY.md", "LICENSES-OF-LIBRARIES.md"],
+    files: ["dist", "types", "LICENSES-OF-LIBRARIES.md", ...new Set(documents.map((file) => file.split("/")[0]))],
   };
   writeFileSync(join(out, "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);
   run("npm", "pack", "--silent", `./${out}`, "--pack-destination", process.argv[2]);

@@ -33,7 +33,7 @@ function frontPage(): string[] {
       ...item("/var/lib/consul", "Its data."),
       ...item("/var/log/consul", "Its log files."),
     ]),
-    ...section("See also", ["share/doc/proconsul/operating.md, below /usr or /usr/local"]),
+    ...section("See also", ["share/doc/proconsul/docs/guides/operating.md, below /usr or /usr/local"]),
   ];
 }
 

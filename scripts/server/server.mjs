@@ -4,9 +4,11 @@
 //   consul.service  sysusers.conf     the unit and its user
 //   consul.hcl  consul.env            the first configuration, which upgrades leave alone
 //   completion/                       one file for each shell
+//   monitoring/                       alert rules for Prometheus, and a dashboard for Grafana
 //   set-up.sh                         the last step of both installations
 //   debian/                           only in the package
-//   install  uninstall  Dockerfile    only in the tarball
+//   install  uninstall                only in the tarball
+//   Dockerfile  docker-entrypoint.sh  only in the tarball
 //
 // In these files, @NAME@ stands for a value that is filled in here.
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -15,6 +17,7 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
+import { documentFiles } from "../documents.mjs";
 import { executableLicences } from "../licences.mjs";
 import { run } from "../setup/process.mjs";
 
@@ -70,8 +73,9 @@ function layOut({ executable, pages, licences }, { top, usr, prefix, zshFolder }
   write(`${usr}/share/zsh/${zshFolder}/_consul`, source("completion/zsh"));
   write(`${usr}/share/fish/vendor_completions.d/consul.fish`, source("completion/fish"));
   for (const [name, page] of pages) write(`${usr}/share/man/man1/${name}.1.gz`, gzipSync(page, { level: 9 }));
-  for (const name of readdirSync("docs", { recursive: true }).filter((file) => file.endsWith(".md")))
-    write(`${usr}/share/doc/proconsul/${name}`, readFileSync(`docs/${name}`));
+  for (const name of readdirSync(join(here, "monitoring")))
+    write(`${usr}/share/proconsul/monitoring/${name}`, source(`monitoring/${name}`));
+  for (const file of documentFiles()) write(`${usr}/share/doc/proconsul/${file}`, readFileSync(file));
   write(`${usr}/share/doc/proconsul/copyright`, `${readFileSync("LICENSE", "utf8")}\n${licences}`);
 }
 
@@ -99,7 +103,7 @@ function tarball(content, { folder, uncompressed }) {
   const top = join(work, `proconsul-${version}`);
   const values = { PREFIX: "/usr/local", SET_UP: source("set-up.sh") };
   layOut(content, { top, usr: top, prefix: values.PREFIX, zshFolder: "site-functions" });
-  for (const name of ["install", "uninstall"]) write(`${top}/${name}`, source(name, values), 0o755);
+  for (const name of ["install", "uninstall", "docker-entrypoint.sh"]) write(`${top}/${name}`, source(name, values), 0o755);
   write(`${top}/Dockerfile`, source("Dockerfile"));
   const file = join(folder, `proconsul-${version}-linux-${content.architecture}.tar${uncompressed ? "" : ".gz"}`);
   run("tar", ["--sort=name", "--owner=root:0", "--group=root:0", `--mtime=@${seconds}`, "-caf", file, basename(top)], {

@@ -3,7 +3,7 @@
  * types, without any other files of this project.
  */
 import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, before } from "node:test";
@@ -53,6 +53,18 @@ describe("the npm package", () => {
     const { code, stdout } = await start(program, "node_modules/.bin/consul", "version");
     assert.match(stdout, /^Consul v1\.8\.7\nProconsul v/);
     assert.equal(code, 0);
+  });
+
+  it("has keywords, and every file that its README and the other documents link to", () => {
+    const installed = join(app, "node_modules/proconsul");
+    const text = (file: string): string => readFileSync(join(installed, file), "utf8");
+    assert.ok(JSON.parse(text("package.json")).keywords.includes("service-discovery"));
+    const links = readdirSync(installed, { recursive: true, encoding: "utf8" })
+      .filter((file) => file.endsWith(".md") && !file.startsWith("LICENSES"))
+      .flatMap((file) => [...text(file).matchAll(/\]\(([\w./-]+)[)#]/g)].map(([, link = ""]) => join(dirname(file), link)));
+    assert.ok(links.includes("docs/guides/embedding.md"));
+    const broken = links.filter((link) => !existsSync(join(installed, link)));
+    assert.deepEqual(broken, []);
   });
 
   const starters: Readonly<Record<string, readonly Words[]>> = {

@@ -50,6 +50,16 @@ describe("the packages for servers", { skip }, () => {
     assert.match(copyright, /runtime Bun \d[\d.]+, under the licence MIT.*JavaScriptCore.*LGPL.*# hono/s);
   });
 
+  it("bring the alert rules, the dashboard and the documents that the unit names", async () => {
+    assert.equal(await system.type("ls /usr/share/proconsul/monitoring"), "alerts.yaml\ndashboard.json");
+    await system.type(`test -f ${/file:([^\s"]+)/.exec(await unit("Documentation"))?.[1]}`);
+  });
+
+  it("have every file in the tarball that its Dockerfile copies", async () => {
+    await system.type(`cd "$(mktemp -d)"; tar -xf /mnt/*.tar --strip-components=1
+      ls $(awk '$1 == "COPY" { print $2 }' Dockerfile); test -x docker-entrypoint.sh; rm -r "$PWD"`);
+  });
+
   it("have well-formed man pages of the commands that are built", async () => {
     const page = (name: string) => system.type(`mandoc -T ascii /usr/share/man/man1/${name}.1.gz | sed 's/.\\x08//g'`);
     await system.type("for page in /usr/share/man/man1/consul*; do mandoc -T lint -W warning $page; done");

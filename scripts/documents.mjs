@@ -1,0 +1,33 @@
+// The documents that every package carries. They keep their paths, so that their links work there.
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { dirname, join } from "node:path";
+
+/** Tools leave such files in the folders of examples. */
+const isLeftover = (name) => name.startsWith(".") || name === "node_modules";
+
+/**
+ * Returns the paths of the README and of all files that can be reached from it by relative links.
+ * A link to a folder reaches all files below it. Throws if a link leads nowhere.
+ */
+export function documentFiles() {
+  const paths = new Set(["README.md"]);
+  const files = [];
+  for (const path of paths) {
+    if (statSync(path).isDirectory()) {
+      for (const name of readdirSync(path)) if (!isLeftover(name)) paths.add(join(path, name));
+      continue;
+    }
+    files.push(path);
+    if (path.endsWith(".md")) for (const target of linkedFrom(path)) paths.add(target);
+  }
+  return files;
+}
+
+function linkedFrom(document) {
+  const prose = readFileSync(document, "utf8").replace(/^ *```.*?^ *```|`[^`\n]*`/gms, "");
+  return [...prose.matchAll(/\]\((?![a-z]+:)([^)#\s]+)/g)].map(([, link]) => {
+    const target = join(dirname(document), link);
+    if (target.startsWith("..") || !existsSync(target)) throw new Error(`${document} links to ${link}, which is missing`);
+    return target;
+  });
+}
