@@ -1,0 +1,77 @@
+# docs/internals/releasing.md describes these jobs.
+name: Test
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  # New advisories appear without a commit.
+  schedule:
+    - cron: "17 4 * * 1"
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  default:
+    name: ${{ matrix.runtime }} on ${{ matrix.os }}
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-latest, macos-latest]
+        runtime: [node, bun, deno]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # A gate reads the subjects of commits.
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      # The default temporary folder is behind a symbolic link, and leaves little of the 104 bytes
+      # that the path of a Unix socket may have.
+      - name: Shorten the temporary folder
+        if: runner.os == 'macOS'
+        run: echo TMPDIR=/private/tmp >>"$GITHUB_ENV"
+      # scripts/test downloads the release of Bun or Deno that scripts/toolchain pins.
+      - name: Run the default tests
+        run: ulimit -n 10240 && scripts/test
+        env:
+          CONSUL_RUNTIME: ${{ matrix.runtime }}
+
+  all:
+    name: all tests on Debian
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    # The tests take Consul from Debian's packages, and create namespaces and mounts as root.
+    container:
+      image: node:20-bookworm
+      options: --privileged --init --sysctl net.ipv6.conf.all.disable_ipv6=0
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The upgrade test builds an earlier commit.
+          fetch-depth: 0
+          persist-credentials: false
+      - name: Let root read the runner's clone
+        run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - run: scripts/test --all
+
+  audit:
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      - run: npm audit

@@ -1,0 +1,29 @@
+/** scripts/release, for one target with packages for servers and one without. */
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { proconsulVersion } from "../../core/version.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { root, run, temporaryFolder } from "../support/program.ts";
+
+describe("scripts/release", () => {
+  it("builds all files with their checksums, and refuses to mix them with another release", async () => {
+    const folder = temporaryFolder();
+    const release = () => run(join(root, "scripts/release"), ["--target=linux-x64", "--target=darwin-arm64", folder]);
+    const built = await release();
+    assert.equal(built.code, 0, built.stderr);
+    const name = `proconsul-${proconsulVersion}`;
+    const files = [
+      ...["-darwin-arm64.tar.gz", "-linux-amd64.tar.gz", "-playground.html", "-site.tar.gz", ".tgz"].map((end) => name + end),
+      `proconsul_${proconsulVersion.replace("-", "~")}-1_amd64.deb`,
+    ];
+    assert.deepEqual(readdirSync(folder).sort(), ["SHA256SUMS", ...files]);
+    const inFolder = async (command: string, ...args: string[]) => (await run(command, args, { cwd: folder })).stdout;
+    assert.equal(await inFolder("sha256sum", "--check", "SHA256SUMS"), files.map((file) => `${file}: OK\n`).join(""));
+    assert.match(await inFolder("tar", "-tf", `${name}-darwin-arm64.tar.gz`), /\/bin\/consul\n.*\/copyright\n/);
+    assert.match(await inFolder("tar", "-tf", `${name}-site.tar.gz`), /-site\/index\.html\n/);
+
+    const sums = readFileSync(join(folder, "SHA256SUMS"), "utf8");
+    assert.match((await release()).stderr, /is not empty/);
+    assert.equal(readFileSync(join(folder, "SHA256SUMS"), "utf8"), sums);
+  });
+});
