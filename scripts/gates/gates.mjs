@@ -1,6 +1,7 @@
 // The static checks, by the names that scripts/check takes. Each check returns its findings, or
 // undefined if it cannot judge here. Paths are relative to the root of the clone.
 import { spawnSync } from "node:child_process";
+import { readdirSync } from "node:fs";
 import { runtimePath, scriptCommand } from "../setup/runtimes.mjs";
 import { plantedComment, unclearComments } from "./comments.mjs";
 import { longSubjects } from "./commits.mjs";
@@ -16,7 +17,8 @@ const depcruise = "node_modules/dependency-cruiser/bin/dependency-cruise.mjs";
 
 const program = () => sources(["core", "adapters", "plugins"], /\.tsx?$/);
 const everything = () => [...program(), ...sources(["tests", "scripts", ".ci"])];
-const documents = () => [...sources(["docs"], /\.md$/), ...["ARCHITECTURE.md", "README.md", "SECURITY.md", "STYLE.md"].map(read)];
+const rootDocuments = () => readdirSync(".").filter((name) => name.endsWith(".md"));
+const documents = () => [...sources(["docs", "examples"], /\.md$/), ...rootDocuments().map(read)];
 const prose = () => [...documents(), ...everything().filter(({ file }) => /\.(?:tsx?|mjs|cjs)$|\/[a-z-]+$/.test(file))];
 
 export const gates = {
@@ -37,6 +39,16 @@ export const gates = {
     "nothing outside the project is named": () => search(everything(), foreignText, plantedForeignText),
     "examples import the package by name": () => search(sources(["examples"], /\.(?:ts|m?js)$/), importsByPath, plantedPath),
     "paths in comments and documents exist": () => search(prose(), missingPaths, plantedMissingPath),
+    async "relative links lead to files and headings"() {
+      const { brokenLinks, plantedMissingAnchor, plantedMissingFile } = await import("./links.mjs");
+      return [...search([], brokenLinks, plantedMissingAnchor), ...search(documents(), brokenLinks, plantedMissingFile)];
+    },
+    async "the index links every page"() {
+      const { unlistedPages } = await import("./links.mjs");
+      // A deeper folder, such as that of the library's reference, has an index of its own.
+      const pages = documents().flatMap(({ file }) => (/^docs\/(?:[^/]+\/)?[^/]+$/.test(file) ? file : []));
+      return unlistedPages(read("docs/README.md"), pages);
+    },
     "the core has few folders, each with few files": () => crowdedFolders(sources(["core"], /\.ts$/).map(({ file }) => file)),
     "ARCHITECTURE.md shows the real layers": () => search([read("ARCHITECTURE.md")], wrongLayers, plantedDiagram),
     "the version is that of package.json": () => search(versionedFiles(), staleVersions, plantedVersion),
