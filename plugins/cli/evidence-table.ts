@@ -20,7 +20,7 @@ export function evidenceTable(answer: ExactJson): string {
   ]);
   const lines = [`Own health score: ${textOf(found["HealthScore"])} (0 is healthy)`];
   for (const stall of listOf(found["Stalls"]))
-    lines.push(`This agent stood still for ${textOf(stall["LateMillis"])} ms until ${textOf(stall["Time"])}`);
+    lines.push(`This agent was paused for ${textOf(stall["LateMillis"])} ms until ${textOf(stall["Time"])}`);
   for (const { Provider, Time, Addresses, Error: problem } of listOf(found["Discovered"])) {
     if (Array.isArray(Addresses) && Addresses.length > 0) lines.push(`provider=${textOf(Provider)} found ${Addresses.join(" ")}`);
     if (problem !== "") lines.push(`${textOf(problem)} (${textOf(Time)})`);

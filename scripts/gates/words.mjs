@@ -6,8 +6,8 @@
  */
 const words = [
   ["meeting[ _]?points?", "rendezvous server"],
-  // Scripts can read the line "stood still for N ms" of `consul members -evidence`.
-  [String.raw`standstills?|stood still(?! for \$)`, "pause or stall"],
+  ["standstills?|stood still", "pause or stall"],
+  ["deeds?", "action"],
   ["caretakers?", "reaper"],
   ["abreast", "concurrently"],
   ["preludes?", "split"],

@@ -55,7 +55,7 @@ function confirmDeletion(kind: Kind, record: AclRecord): void {
     notify({ text: t.deleted(titleOf(record)) });
   };
   const body = kind === "tokens" ? t.tokenLoss : kind === "auth-methods" ? t.methodLoss : t.linkLoss;
-  confirm({ title: t.question(titleOf(record)), body, deed: t.delete, typed: record.Name, run });
+  confirm({ title: t.question(titleOf(record)), body, action: t.delete, typed: record.Name, run });
 }
 
 export function Facts({ record }: { record: AclRecord }) {

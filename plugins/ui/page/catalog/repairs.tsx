@@ -34,13 +34,13 @@ export function commandsOf(subject: Subject): Command[] {
 }
 
 /** Works on one target after the other. Stops at the first failure, and says how far it got. */
-async function inTurn(targets: readonly owner.Target[], deed: (target: owner.Target) => Promise<unknown>): Promise<void> {
+async function inTurn(targets: readonly owner.Target[], action: (target: owner.Target) => Promise<unknown>): Promise<void> {
   const begunIn = scope.value;
   for (const [done, target] of targets.entries()) {
     const progress = t.stoppedAt(titleOf(target), done, targets.length);
     // The rest must not hit namesakes in another datacenter.
     if (scope.value !== begunIn) throw new Error(progress);
-    await deed(target).catch((error: Error) => {
+    await action(target).catch((error: Error) => {
       if (targets.length > 1) error.message += `\n${progress}`;
       throw error;
     });
@@ -82,7 +82,7 @@ export function maintenance(subjects: readonly Subject[]): (Command & { readonly
   }
   const label = t.resume(title);
   const end = () => inTurn(resting, (target) => owner.setMaintenance(target, false));
-  const ask = () => confirm({ title: label, icon: "play", body: namesOf(resting), deed: t.endMaintenance, run: end });
+  const ask = () => confirm({ title: label, icon: "play", body: namesOf(resting), action: t.endMaintenance, run: end });
   return { ...common, label, short: t.endMaintenance, icon: "play", run: resting.length === 1 ? end : ask };
 }
 
@@ -144,7 +144,7 @@ export function removal(subjects: readonly Subject[]): Command | undefined {
       nodes.some(({ agent }) => agent === "lost") && t.comesBack,
       beyond > 0 && t.beyond(beyond),
     ];
-    confirm({ title: t.askRemove(title), body: sentences.filter(Boolean).join(" "), deed: t.removeIt(title), run });
+    confirm({ title: t.askRemove(title), body: sentences.filter(Boolean).join(" "), action: t.removeIt(title), run });
   };
   return { label: t.removeIt(title), icon: "trash", key: "d", writes: true, risk: true, run: ask };
 }

@@ -28,7 +28,7 @@ export function releasing({ entry, session, path }: Claim): Command | undefined 
     icon: "locks",
     title: t.question(label),
     body: t.releaseEffect(sessionName(session)),
-    deed: t.releaseLock,
+    action: t.releaseLock,
     run,
   };
   return { label, icon: "locks", key: "r", writes: true, run: () => confirm(question) };
@@ -40,6 +40,6 @@ export function ending(session: Session): Command {
     notify({ text: t.ended(sessionName(session)) });
   };
   const label = `${t.end} ${sessionName(session)}`;
-  const question = { title: t.question(label), body: t.endEffects[session.Behavior], deed: t.end, run };
+  const question = { title: t.question(label), body: t.endEffects[session.Behavior], action: t.end, run };
   return { label, icon: "trash", key: "d", writes: true, risk: true, run: () => confirm(question) };
 }

@@ -22,7 +22,7 @@ export const t = words(
     release: "Release",
     releaseLock: "Release the lock",
     end: "End session",
-    question: (deed: string) => `${deed}?`,
+    question: (action: string) => `${action}?`,
     releaseEffect: (session: string) =>
       `${session} loses it, and another program can take it at once. Both may be at work until the first one notices.`,
     endEffects: { release: "All its locks are released. Their values stay.", delete: "All keys that it holds are deleted." },
@@ -51,7 +51,7 @@ export const t = words(
     release: "释放",
     releaseLock: "释放此锁",
     end: "结束会话",
-    question: (deed) => `${deed}？`,
+    question: (action) => `${action}？`,
     releaseEffect: (session) => `${session} 将失去此锁，其他程序可立即获取。在前者察觉之前，两者可能同时运行。`,
     endEffects: { release: "它的锁将全部释放，值保持不变。", delete: "它持有的键将全部删除。" },
     changed: "此锁已发生变化，因此未释放。请重新查看。",

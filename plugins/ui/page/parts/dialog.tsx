@@ -58,7 +58,7 @@ interface Question {
   readonly icon?: string;
   readonly body: ComponentChildren;
   /** The button's text, which names the action. */
-  readonly deed: string;
+  readonly action: string;
   /** A name that the user has to type first. */
   readonly typed?: string | undefined;
   /** Further buttons. */
@@ -69,7 +69,7 @@ interface Question {
 
 export const confirm = (question: Question): void => openDialog(<Confirmation {...question} />);
 
-function Confirmation({ title, icon = "trash", body, deed, typed = "", others, run }: Question) {
+function Confirmation({ title, icon = "trash", body, action, typed = "", others, run }: Question) {
   const [text, setText] = useState("");
   return (
     <Dialog title={title} icon={icon}>
@@ -90,7 +90,7 @@ function Confirmation({ title, icon = "trash", body, deed, typed = "", others, r
           off={text === typed ? undefined : t.typeName(typed)}
           onClick={() => run().then(closeDialog)}
         >
-          {deed}
+          {action}
         </Button>
         {others}
         <Button onClick={closeDialog}>{t.keep}</Button>

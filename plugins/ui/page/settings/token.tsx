@@ -10,14 +10,14 @@ import { askWorker } from "../kv/worker/client.ts";
 import { t } from "./words.ts";
 
 /** Each action needs this access to all of these resources. */
-const deeds = [
+const actions = [
   ["readCatalog", "read", "service", "node"],
   ["repair", "write", "service", "node"],
   ["readKeys", "read", "key"],
   ["changeKeys", "write", "key"],
   ["operate", "read", "operator"],
 ] as const;
-const generalPermissions = deeds.flatMap(([, Access, ...resources]) =>
+const generalPermissions = actions.flatMap(([, Access, ...resources]) =>
   resources.map((Resource): Permission => ({ Resource, Access })),
 );
 const foldersMax = Math.floor((permissionsMax - generalPermissions.length) / 2);
@@ -61,8 +61,8 @@ function Permissions() {
     <section class="card">
       <table>
         <tbody>
-          {deeds.map((deed) => (
-            <Deed key={deed} deed={deed} lacking={lacking} folders={folders} />
+          {actions.map((action) => (
+            <Action key={action} action={action} lacking={lacking} folders={folders} />
           ))}
         </tbody>
       </table>
@@ -70,16 +70,16 @@ function Permissions() {
   );
 }
 
-function Deed({
-  deed,
+function Action({
+  action,
   lacking,
   folders,
 }: {
-  deed: (typeof deeds)[number];
+  action: (typeof actions)[number];
   lacking: readonly Permission[];
   folders: readonly string[];
 }) {
-  const [name, access, ...resources] = deed;
+  const [name, access, ...resources] = action;
   const lacks = (resource: string, segment = "") =>
     lacking.some(({ Resource, Access, Segment = "" }) => Resource === resource && Access === access && Segment === segment);
   const missing = resources.find((resource) => lacks(resource));
@@ -91,7 +91,7 @@ function Deed({
       <td class="max full">
         <span class="name">
           <Icon name={isRefused ? "x" : "check"} />
-          <span class="cut">{t.deeds[name]}</span>
+          <span class="cut">{t.actions[name]}</span>
         </span>
       </td>
       <td class={isRefused ? "" : "dim"}>

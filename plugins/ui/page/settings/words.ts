@@ -14,7 +14,7 @@ export const t = words(
     change: "Change",
     signIn: "Sign in",
     signOut: "Sign out",
-    deeds: {
+    actions: {
       readCatalog: "Read services and nodes",
       repair: "Maintenance and removal",
       readKeys: "Read keys",
@@ -58,7 +58,7 @@ export const t = words(
     change: "更换",
     signIn: "登录",
     signOut: "退出",
-    deeds: {
+    actions: {
       readCatalog: "查看服务与节点",
       repair: "维护与移除",
       readKeys: "查看键",

@@ -33,7 +33,7 @@ const fewMax = 5;
 const manyMax = 30;
 const keysMax = 3;
 
-export function useEntries(text: string, offered: readonly Command[]): { word: string; deeds: Command[]; places: Place[] } {
+export function useEntries(text: string, offered: readonly Command[]): { word: string; actions: Command[]; places: Place[] } {
   const only = /^[@/>]/.exec(text)?.[0] ?? "";
   const terms: string[] = text.slice(only.length).toLowerCase().match(/\S+/g) ?? [];
   const word = terms.at(-1) ?? "";
@@ -50,24 +50,25 @@ export function useEntries(text: string, offered: readonly Command[]): { word: s
       .sort((a, b) => rank(b) - rank(a))
       .slice(0, limit);
   };
-  if (only === "@") return { word, deeds: [], places: best(nodes, matches).map(placeOf) };
-  if (only === "/") return { word, deeds: [], places: keyPlaces(keys, matches, limit) };
+  if (only === "@") return { word, actions: [], places: best(nodes, matches).map(placeOf) };
+  if (only === "/") return { word, actions: [], places: keyPlaces(keys, matches, limit) };
   if (text.trim() === "") {
     const failing = [...services, ...nodes]
       .filter(({ health }) => health === "crit")
       .slice(0, limit)
       .map(placeOf);
     const places = unique<Place>([...failing, ...recentPlaces()], (place) => place.href);
-    return { word, deeds: [], places: places.length > 0 ? places : pagePlaces() };
+    return { word, actions: [], places: places.length > 0 ? places : pagePlaces() };
   }
   const [named] = best([...services, ...nodes], (name) => terms.some((term) => name.toLowerCase().includes(term)));
   // A removal is listed only for somebody who has typed more than a name.
-  const wanted = (deed: Command) => isAllowed(deed) && matches(deed.label) && (!deed.risk || !named || !matches(named.name));
-  const deeds = unique(
-    [...(named ? deedsOn(named) : []), ...offered, ...preferences()].filter(wanted),
-    (deed) => deed.label,
+  const wanted = (action: Command) =>
+    isAllowed(action) && matches(action.label) && (!action.risk || !named || !matches(named.name));
+  const actions = unique(
+    [...(named ? actionsOn(named) : []), ...offered, ...preferences()].filter(wanted),
+    (action) => action.label,
   ).slice(0, limit);
-  if (only === ">") return { word, deeds, places: [] };
+  if (only === ">") return { word, actions, places: [] };
   const places = [
     ...pagePlaces().filter(({ label }) => matches(label)),
     ...[...best(services, matches), ...best(nodes, matches)].map(placeOf),
@@ -79,7 +80,7 @@ export function useEntries(text: string, offered: readonly Command[]): { word: s
   ];
   if (named && matches(named.name) && features.value.changes)
     places.push({ label: t.eventsAbout(visible(named.name)), icon: "events", href: href(["events"], { about: named.name }) });
-  return { word, deeds, places: unique(places, (place) => place.href) };
+  return { word, actions, places: unique(places, (place) => place.href) };
 }
 
 function unique<Item>(items: readonly Item[], keyOf: (item: Item) => string): Item[] {
@@ -117,11 +118,11 @@ function keyPlaces(keys: readonly string[], matches: (key: string) => boolean, l
 
 const failingOf = (subject: Service | Node) => (subject.kind === "service" ? subject.instances.filter(isTroubled) : []);
 
-function deedsOn(subject: Service | Node): Command[] {
+function actionsOn(subject: Service | Node): Command[] {
   const failing = failingOf(subject);
   const copy = { label: common.copy(visible(dnsName(subject))), icon: "copy", run: () => copyText(dnsName(subject)) };
-  const deeds = [rerun(subject), maintenance(failing.length === 1 ? failing : [subject]), copy, removal([subject])];
-  return deeds.filter((deed) => deed !== undefined);
+  const actions = [rerun(subject), maintenance(failing.length === 1 ? failing : [subject]), copy, removal([subject])];
+  return actions.filter((action) => action !== undefined);
 }
 
 function preferences(): Command[] {

@@ -22,10 +22,10 @@ const idOf = (entry: Entry): string => ("run" in entry ? entry.label : entry.hre
 function Palette({ offered }: { offered: readonly Command[] }) {
   const [text, setText] = useState("");
   const [chosenId, setChosenId] = useState("");
-  const { word, deeds, places } = useEntries(text, offered);
-  const all: Entry[] = [...deeds, ...places];
+  const { word, actions, places } = useEntries(text, offered);
+  const all: Entry[] = [...actions, ...places];
   // A name and Enter must change nothing: they run a failing check, or lead to the place.
-  const usual = deeds[0]?.key === "r" ? deeds[0] : (places[0] ?? deeds[0]);
+  const usual = actions[0]?.key === "r" ? actions[0] : (places[0] ?? actions[0]);
   const at = all.indexOf((all.find((entry) => idOf(entry) === chosenId) ?? usual) as Entry);
   useLayoutEffect(() => void document.getElementById(`entry-${at}`)?.scrollIntoView({ block: "nearest" }), [at]);
   const onKeyDown = (event: KeyboardEvent) => {
@@ -71,7 +71,7 @@ function Palette({ offered }: { offered: readonly Command[] }) {
           </button>
         </div>
         <div id="entries" role="listbox" aria-label={t.title} hidden={all.length === 0}>
-          {group(t.deeds, deeds)}
+          {group(t.actionsHeading, actions)}
           {group(t.places, places)}
         </div>
         {all.length === 0 && (

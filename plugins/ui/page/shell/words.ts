@@ -95,7 +95,7 @@ export const t = words(
 export const paletteWords = words(
   {
     title: "Search or run a command",
-    deeds: "Do",
+    actionsHeading: "Do",
     places: "Go to",
     choose: "choose",
     go: "go",
@@ -114,7 +114,7 @@ export const paletteWords = words(
   },
   {
     title: "搜索或执行命令",
-    deeds: "操作",
+    actionsHeading: "操作",
     places: "前往",
     choose: "选择",
     go: "执行",

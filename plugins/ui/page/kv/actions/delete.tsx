@@ -43,7 +43,7 @@ export async function askToDelete(path: string): Promise<void> {
         <Progress />
       </>
     ),
-    deed: t.deleteCount(count),
+    action: t.deleteCount(count),
     typed: count > untypedKeysMax ? visible(nameOf(path)) : undefined,
     others: (
       <Button icon="export" onClick={() => exportKeys(path)}>

@@ -27,17 +27,17 @@ async function previewFile(file: File): Promise<void> {
   const { pairs } = read;
   const common = foldersOf(pairs[0]?.Key ?? "").findLast((folder) => pairs.every(({ Key }) => Key.startsWith(folder)));
   const writes = writesFor(pairs, await readEntries(common ?? ""));
-  openDialog(<Preview deed="import" source={source} count={pairs.length} writes={writes} />);
+  openDialog(<Preview action="import" source={source} count={pairs.length} writes={writes} />);
 }
 
 /** `source` holds `count` keys, of which `writes` differ from the store. */
 export function Preview({
-  deed,
+  action,
   source,
   count,
   writes,
 }: {
-  deed: "import" | "copy";
+  action: "import" | "copy";
   source: string;
   count: number;
   writes: readonly Write[];
@@ -49,7 +49,7 @@ export function Preview({
     notify({ text: t.written(writes.length) });
   };
   return (
-    <Dialog icon={deed} title={t.holds(source, count)}>
+    <Dialog icon={action} title={t.holds(source, count)}>
       <p class="dim">{t.outcome({ fresh, changed: writes.length - fresh, same: count - writes.length })}</p>
       {listed && (
         <div class="writes">
@@ -67,7 +67,7 @@ export function Preview({
         {writes.length > 0 && (
           <>
             <Button writes onClick={run}>
-              {t.deeds[deed](writes.length)}
+              {t.actions[action](writes.length)}
             </Button>
             <Button onClick={() => setListed(!listed)}>{listed ? t.hideChanges : t.seeChanges}</Button>
           </>

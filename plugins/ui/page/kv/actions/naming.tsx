@@ -13,25 +13,25 @@ import { Preview } from "./import.tsx";
 import { t } from "./words.ts";
 
 export const askToCreate = (folder: string): void =>
-  openDialog(<Naming icon="plus" title={page.newKey} deed={t.create} initial={folder} run={create} />);
+  openDialog(<Naming icon="plus" title={page.newKey} action={t.create} initial={folder} run={create} />);
 
 export const askToCopy = (from: string): void =>
   openDialog(
-    <Naming icon="copy" title={`${t.copy} ${visible(from)}`} deed={t.copy} initial={from} run={(to) => copy({ from, to })} />,
+    <Naming icon="copy" title={`${t.copy} ${visible(from)}`} action={t.copy} initial={from} run={(to) => copy({ from, to })} />,
   );
 
 export const askToMove = (from: string): void =>
   openDialog(
-    <Naming icon="arrow" title={t.moveTitle(visible(from))} deed={t.move} initial={from} run={(to) => move({ from, to })} />,
+    <Naming icon="arrow" title={t.moveTitle(visible(from))} action={t.move} initial={from} run={(to) => move({ from, to })} />,
   );
 
 function Naming({
   icon,
   title,
-  deed,
+  action,
   initial,
   run,
-}: Record<"icon" | "title" | "deed" | "initial", string> & { run: (path: string) => Promise<void> }) {
+}: Record<"icon" | "title" | "action" | "initial", string> & { run: (path: string) => Promise<void> }) {
   const [path, setPath] = useState(initial);
   const input = useRef<HTMLInputElement>(null);
   useLayoutEffect(() => input.current?.setSelectionRange(initial.length, initial.length), []);
@@ -63,7 +63,7 @@ function Naming({
           off={path === "" || path === initial ? t.typePath : mistake}
           onClick={() => run(path)}
         >
-          {deed}
+          {action}
         </Button>
         <Button onClick={closeDialog}>{t.cancel}</Button>
       </div>
@@ -103,7 +103,7 @@ async function copy(way: Way): Promise<void> {
     present,
   );
   if (present.length > 0)
-    return openDialog(<Preview deed="copy" source={visible(way.from)} count={steps.length} writes={writes} />);
+    return openDialog(<Preview action="copy" source={visible(way.from)} count={steps.length} writes={writes} />);
   await carryOut(writes.map(writing));
   show(target);
   notify({ text: t.written(writes.length) });

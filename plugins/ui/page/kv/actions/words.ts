@@ -46,7 +46,7 @@ export const t = words(
     holds: (source: string, count: number) => `${source} holds ${keys(count)}`,
     outcome: ({ fresh, changed, same }: Record<"fresh" | "changed" | "same", number>) =>
       `${plural(fresh, "is", "are")} new, ${plural(changed, "changes", "change")}, ${plural(same, "stays as it is", "stay as they are")}.`,
-    deeds: { import: (count: number) => `Import ${keys(count)}`, copy: (count: number) => `Copy ${keys(count)}` },
+    actions: { import: (count: number) => `Import ${keys(count)}`, copy: (count: number) => `Copy ${keys(count)}` },
     seeChanges: "See changes",
     hideChanges: "Hide changes",
     fresh: "new",
@@ -93,7 +93,7 @@ export const t = words(
       `${file} 第 ${item} 项的“${field}”无效。每项应包含 key、数字 flags 和 Base64 编码的 value。`,
     holds: (source, count) => `${source} 包含 ${keysZh(count)}`,
     outcome: ({ fresh, changed, same }) => `新增 ${figure(fresh)} 个，修改 ${figure(changed)} 个，其余 ${figure(same)} 个不变。`,
-    deeds: { import: (count) => `导入 ${keysZh(count)}`, copy: (count) => `复制 ${keysZh(count)}` },
+    actions: { import: (count) => `导入 ${keysZh(count)}`, copy: (count) => `复制 ${keysZh(count)}` },
     seeChanges: "查看差异",
     hideChanges: "隐藏差异",
     fresh: "新增",

@@ -93,7 +93,7 @@ function Editor({ path, draft }: { path: string; draft: Draft }) {
   const unsaved = isUnsaved(draft);
   const end = async () => setDraft(path, undefined);
   const close = () =>
-    unsaved && draft.text ? confirm({ title: t.discardTitle, body: t.discardBody, deed: t.discard, run: end }) : end();
+    unsaved && draft.text ? confirm({ title: t.discardTitle, body: t.discardBody, action: t.discard, run: end }) : end();
   useKeys({ "Mod+s": () => attempt({ writes: true, run: () => save(path) }), Escape: close });
   return (
     <>
@@ -145,7 +145,7 @@ function HistorySwitch({ path }: { path: string }) {
       icon: "trash",
       title: t.historyOff(name),
       body: t.historyPurges,
-      deed: t.purge,
+      action: t.purge,
       run: () => request("DELETE", rulesPath, { query }).then(closeDialog),
     });
   return (
