@@ -5,7 +5,8 @@ import { code, contents, fenced, fill, item, link, page, plain } from "./markdow
 const introduction = [
   "# Configuration",
   fill(`An agent reads files in HCL or JSON, which \`-config-file\` and \`-config-dir\` name, and flags. This page writes the
-    path of a key with dots: \`ports.http\` is \`http\` in the block \`ports\`. \`[]\` marks a list of blocks, and \`*\` stands
+    path of a key with dots: \`ports.http\` is \`http\` in the block \`ports\`. A file must use the blocks,
+    not the dots. \`[]\` marks a list of blocks, and \`*\` stands
     for any name. An unknown key is an error, and \`consul validate\` checks files without starting an agent.`),
   fenced(
     "hcl",

@@ -175,7 +175,7 @@ const since = object({ ...each("Node CheckID ServiceID ServiceName", string), St
 export const healthTopic: Topic = {
   name: "Health",
   description:
-    "These reads join the catalog with the results of checks. Use the first to find the healthy instances of a service.",
+    "These reads join the catalog with the results of checks. To list only the healthy instances of a service, use `/v1/health/service/{service}?passing`. Without `passing`, failing instances are listed too.",
   names,
   operations: {
     "GET /v1/health/service/{service}": checkedInstances("List instances with their health"),

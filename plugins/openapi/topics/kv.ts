@@ -68,7 +68,7 @@ export const kvTopic: Topic = {
     },
     "PUT /v1/kv/{key}": {
       summary: "Write a key",
-      description: "The body is the value. Only one of `cas`, `acquire` and `release` may be given.",
+      description: "The body is the value. `cas` makes the write a check-and-set. Only one of `cas`, `acquire` and `release` may be given.",
       acl: "`key:write` for the key.",
       uses: [
         query("flags", uint64, "A number to store with the value."),
@@ -120,7 +120,7 @@ export const sessionTopic: Topic = {
           ID: "Ignored.",
           Node: "The default is the agent's node.",
           Behavior: [oneOf("release", "delete"), "The fate of its locked keys when the session ends. The default is `release`."],
-          TTL: "A duration. The session must be renewed within it.",
+          TTL: "A duration from `10s` to `24h`. The session must be renewed within it. By default there is none.",
           NodeChecks: "The IDs of checks. The default is `serfHealth`.",
           Checks: "An older form of `NodeChecks`.",
         }),

@@ -249,7 +249,8 @@ Limits:
   limits.http_max_conns_per_client: The most HTTP connections that one IP address may have open. A
     further one is answered with 429. 0 turns this limit off.
   limits.https_handshake_timeout: How long a client of HTTPS may take for the TLS handshake.
-  limits.kv_max_value_size: The largest value of a key, in bytes.
+  limits.kv_max_value_size: The maximum size of a value in the key-value store, in bytes. The agent that
+    receives the HTTP request applies it, and answers 413, so set it on client agents too.
   limits.txn_max_req_len: The largest body of a request to `/v1/txn`, in bytes. If
     `limits.kv_max_value_size` is larger, that applies.
   limits.rpc_rate: How many requests per second this agent may make to the servers' state. A negative
@@ -365,7 +366,8 @@ Connect and config entries:
 Logs:
   log_level: The least severe level that is logged, which is `trace`, `debug`, `info`, `warn` or `err`,
     in upper or lower case.
-  log_json: Writes each line of the log as a JSON object.
+  log_json: Changes the format of the log to one JSON object per line. On standard output these lines are
+    indented, and the messages of the start remain plain text. The files of `log_file` hold only JSON.
   log_file: Also writes the log to files. The value is a directory, or a path from which the names of
     the files are made.
   log_rotate_bytes: The size at which a new log file is started. 0 means no limit.
