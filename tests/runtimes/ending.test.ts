@@ -55,6 +55,7 @@ async function hangingAgent(soonerBy: number) {
   const [serfLan, server] = await freePorts(2);
   const flags = [
     ["dev", "true"],
+    ["hcl", "connect { enabled = false }"],
     ["hcl", `ports { http = -1 dns = -1 grpc = -1 serf_wan = -1 serf_lan = ${serfLan} server = ${server} }`],
   ].map(([name, value]) => ({ name: name as string, value: value as string }));
   void runAgent({ runtime: { ...runtime, clock, host, openStorage }, plugins: [], flags }).then(

@@ -151,8 +151,9 @@ Every other machine gets the files of ${out}/client, and starts in the same way.
 ACLs are off, so every account on these machines may read and change everything.
 `;
   const withAcls = `
-ACLs deny every request that has no token. The management token may do everything. Give it to
-commands on a server, and to the web UI at http://localhost:8500 there:
+Without a token, a request can change nothing, and sees no keys, nodes or services.
+The management token may do everything. Give it to commands
+on a server, and to the web UI at http://localhost:8500 there:
 
     export CONSUL_HTTP_TOKEN=SECRET    # the content of ${out}/${tokenFile}
     consul members
