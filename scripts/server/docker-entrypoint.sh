@@ -51,33 +51,41 @@ if [ "$1" = consul ] && [ "${2:-}" = agent ]; then
     address=$(address_of CONSUL_CLIENT_INTERFACE "$CONSUL_CLIENT_INTERFACE")
     set -- "-client=$address" "$@"
   fi
-  if $adds_folders; then set -- "-data-dir=$data" "-config-dir=$config" "$@"; fi
+  # A folder that is named twice would be read twice.
+  case " $* " in
+  *-config-dir[=\ ]"$config "* | *-config-dir[=\ ]"$config/ "*) ;;
+  *) if $adds_folders; then set -- "-config-dir=$config" "$@"; elif [ -n "${CONSUL_LOCAL_CONFIG:-}" ]; then
+    echo "docker-entrypoint.sh: CONSUL_LOCAL_CONFIG counts only if the command names $config/local.json" >&2
+  fi ;;
+  esac
+  if $adds_folders; then set -- "-data-dir=$data" "$@"; fi
   set -- consul agent "$@"
 fi
 
-drops_root=false
-if [ "$1" = consul ] && [ "$(id -u)" = 0 ] && [ -z "${CONSUL_DISABLE_PERM_MGMT+set}" ]; then
-  drops_root=true
+# The agent's user controls both folders, and may have left links in them or in their place. So
+# root follows no link there, and writes no file.
+as_agent=
+if [ "$(id -u)" = 0 ] && [ -z "${CONSUL_DISABLE_PERM_MGMT+set}" ]; then
   uid=${CONSUL_UID:-$(id -u consul)}
   gid=${CONSUL_GID:-$(id -g consul)}
+  as_agent="setpriv --reuid=$uid --regid=$gid --clear-groups"
+  # A new bind mount belongs to root. The files of the configuration keep their owner, because they
+  # are often the host's own. A failure is no reason to stop: the folder may be usable as it is.
+  mkdir -p "$data" "$config"
+  if [ "$1" = consul ]; then chown -hR "$uid:$gid" "${data%/}" || true; fi
+  if [ -w "$config" ]; then chown -h "$uid:$gid" "${config%/}" || true; fi
 fi
 
 if [ -n "${CONSUL_LOCAL_CONFIG:-}" ]; then
-  # Only its owner can read the file, because it may hold secrets. A rename follows no link that
-  # the agent's user has left in its place.
-  draft=$(mktemp "$config/.local.XXXXXX") || fail "CONSUL_LOCAL_CONFIG cannot be saved; make $config writable"
-  printf '%s\n' "$CONSUL_LOCAL_CONFIG" >"$draft"
-  if $drops_root; then chown -h "$uid:$gid" "$draft"; fi
-  mv -fT "$draft" "$config/local.json"
+  # Only its owner can read the file, because it may hold secrets.
+  printf '%s\n' "$CONSUL_LOCAL_CONFIG" | $as_agent sh -c 'umask 077 && rm -f "$0" && cat >"$0"' "$config/local.json" ||
+    fail "CONSUL_LOCAL_CONFIG cannot be saved; make $config writable"
 fi
 
-$drops_root || exec "$@"
-
-# A new bind mount belongs to root. The files of the configuration keep their owner, because they
-# are often the host's own. A failure is no reason to stop: the folder may be usable as it is.
-mkdir -p "$data" "$config"
-find -H "$data" ! -user "$uid" -exec chown -h "$uid:$gid" {} + || true
-if [ -w "$config" ]; then chown "$uid:$gid" "$config" || true; fi
+[ "$1" = consul ] || exec "$@"
+# Script checks and watch handlers inherit the agent's environment.
+unset CONSUL_LOCAL_CONFIG
+[ -n "$as_agent" ] || exec "$@"
 
 if [ -n "${CONSUL_ALLOW_PRIVILEGED_PORTS+set}" ]; then
   set -- --inh-caps=+net_bind_service --ambient-caps=+net_bind_service "$@"

@@ -95,6 +95,13 @@ describe("the container's entry point", { skip: missingForContainers() }, () => 
     assert.deepEqual([code, stdout], [7, "0\ntwo  words\n{}\n"]);
   });
 
+  it("follows no link that the agent's user has left in place of a folder", async () => {
+    const plant = "rmdir /consul/config /consul/data && ln -s /usr/local/bin /consul/config && ln -s /usr/local/bin /consul/data";
+    const script = `${plant}; docker-entrypoint.sh version >&2; CONSUL_LOCAL_CONFIG={} docker-entrypoint.sh version >&2
+      stat -c %u /usr/local/bin; ls /usr/local/bin/local.json`;
+    assert.equal((await runContainer({ machine, command: ["sh", "-c", script] })).stdout, "0\n");
+  });
+
   it("forwards signals: SIGHUP reloads, and SIGTERM ends the agent in order", async (test) => {
     const config = folderWith();
     const command = ["agent", "-client=0.0.0.0"];

@@ -68,7 +68,8 @@ export const kvTopic: Topic = {
     },
     "PUT /v1/kv/{key}": {
       summary: "Write a key",
-      description: "The body is the value. `cas` makes the write a check-and-set. Only one of `cas`, `acquire` and `release` may be given.",
+      description:
+        "The body is the value. `cas` makes the write a check-and-set. Only one of `cas`, `acquire` and `release` may be given.",
       acl: "`key:write` for the key.",
       uses: [
         query("flags", uint64, "A number to store with the value."),

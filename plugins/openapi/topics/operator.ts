@@ -222,6 +222,7 @@ export const operatorTopic: Topic = {
     },
     "PUT /v1/operator/invites": {
       summary: "Create a join code",
+      description: "With `acl.issue_agent_tokens` the code brings a token, so the caller also needs `acl:write`.",
       acl: "`operator:write` and `keyring:read`.",
       uses: [
         query("ttl", duration, "The time until the code expires. The default is `1h`, and the maximum `720h`."),

@@ -286,13 +286,14 @@ Access control:
   acl.enable_key_list_policy: Requires the permission `list` on a prefix to list its keys. It is off by
     default.
   acl.enable_token_persistence: Keeps the tokens of `consul acl set-agent-token` in the data directory,
-    so that they survive a restart.
+    so that they survive a restart. Such a token takes precedence over `acl.tokens`, also at a reload.
   acl.enable_token_replication: Makes the servers of a secondary datacenter copy the global tokens of
     the primary one. It is off by default.
   acl.issue_agent_tokens: Makes this server create an agent token for itself, and one for each client
     agent that joins with a join code. It is only for servers of the primary datacenter.
   acl.tokens.initial_management: A secret of which the leader of the primary datacenter makes a
-    management token, instead of `consul acl bootstrap`.
+    management token, instead of `consul acl bootstrap`. While the key is set, each new leader makes
+    the token again if it was deleted.
   acl.tokens.default: The token for requests that bring none.
   acl.tokens.agent: The token for the agent's own work, such as registering its node and sending its
     coordinate.
@@ -316,7 +317,7 @@ TLS:
   tls.defaults.tls_cipher_suites: The cipher suites of TLS 1.2, by their IANA names and separated by
     commas. By default the runtime chooses.
   tls.defaults.verify_incoming: Requires callers to present a certificate that one of the authorities
-    has signed. It is off by default.
+    has signed. It is off by default. A reload does not close open connections.
   tls.defaults.verify_outgoing: Uses TLS for all connections to servers, and verifies their
     certificates. It is off by default.
   tls.defaults.verify_server_hostname: Accepts as a server only the holder of a certificate for

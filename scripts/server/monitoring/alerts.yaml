@@ -19,7 +19,7 @@ groups:
           summary: "{{ $labels.instance }} uses other names for its gauges. Set telemetry.disable_hostname."
 
       - alert: ConsulNoLeader
-        expr: max by (job) (consul_server_isLeader) == 0
+        expr: count by (job) (up{job=~"consul.*"}) unless on (job) consul_server_isLeader == 1
         for: 30s
         labels: { severity: critical }
         annotations:
@@ -40,9 +40,10 @@ groups:
         annotations:
           summary: "The next failure of a server stops {{ $labels.job }}."
 
-      # The agent hides a counter between events, and increase() would extrapolate over the gaps.
+      # A new leader changes this gauge at two servers. The counters of elections are hidden between
+      # events, so Prometheus would miss the first one of each server.
       - alert: ConsulFrequentElections
-        expr: sum by (job) (changes(consul_raft_state_candidate[15m])) >= 3
+        expr: sum by (job) (changes(consul_server_isLeader[15m])) >= 5
         labels: { severity: warning }
         annotations:
           summary: "The servers of {{ $labels.job }} keep starting elections."

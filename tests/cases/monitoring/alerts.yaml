@@ -28,10 +28,22 @@ tests:
     input_series:
       - { series: 'consul_server_isLeader{job="consul", instance="s1"}', values: "1 0 0 0 0 0" }
       - { series: 'consul_server_isLeader{job="consul", instance="s2"}', values: "0 0 1 1 0 0" }
+      - { series: 'up{job="consul", instance="s1"}', values: "1x5" }
     alert_rule_test:
       - { eval_time: 1m, alertname: ConsulNoLeader, exp_alerts: [] }
       - { eval_time: 3m, alertname: ConsulNoLeader, exp_alerts: [] }
       - eval_time: 5m
+        alertname: ConsulNoLeader
+        exp_alerts:
+          - exp_labels: { severity: critical, job: consul }
+            exp_annotations: { summary: "consul has no leader, so nothing can be written." }
+
+  - name: the loss of all servers is the loss of the leader
+    interval: 1m
+    input_series:
+      - { series: 'up{job="consul", instance="s1"}', values: "0x5" }
+    alert_rule_test:
+      - eval_time: 2m
         alertname: ConsulNoLeader
         exp_alerts:
           - exp_labels: { severity: critical, job: consul }
@@ -60,11 +72,11 @@ tests:
           - exp_labels: { severity: critical, job: consul }
             exp_annotations: { summary: "The next failure of a server stops consul." }
 
-  - name: elections count across the gaps of their counters
+  - name: the third new leader in a short time is an alert
     interval: 1m
     input_series:
-      - { series: 'consul_raft_state_candidate{job="consul", instance="s1"}', values: "1 stale _ 2 stale _ _ 3 stale" }
-      - { series: 'consul_raft_state_candidate{job="consul", instance="s2"}', values: "_ 4 stale _ _ _ _ _ _ 5 stale" }
+      - { series: 'consul_server_isLeader{job="consul", instance="s1"}', values: "1 1 0 0 0 1 1 1 1 0x21" }
+      - { series: 'consul_server_isLeader{job="consul", instance="s2"}', values: "0 0 1 1 1 0 0 0 0 1x21" }
     alert_rule_test:
       - { eval_time: 8m, alertname: ConsulFrequentElections, exp_alerts: [] }
       - eval_time: 10m
