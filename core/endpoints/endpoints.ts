@@ -81,7 +81,9 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
   const handlers = new Map<string, RpcHandler>([
     ...unsupportedHandlers,
     // The store checks the token of a read. A handler in `built` replaces one of the same name.
-    ...readHandlers(options, ...builtInReads),
+    ...readHandlers(options, ...builtInReads).map(
+      ([method, handler]): NamedHandler => [method, checked(options.acl, needsOf(method) ?? "store", handler)],
+    ),
     ...built.map(([method, handler]): NamedHandler => [method, checked(options.acl, needsOf(method), handler)]),
   ]);
   return { handlers, stop: () => coordinates.stop() };

@@ -194,3 +194,10 @@ function rank(unit: number): number {
   if (unit < 0xd800) return unit;
   return unit < 0xe000 ? unit + 0x2000 : unit - 0x800;
 }
+
+/** Returns the UTF-8 bytes of a text as a string with one character for each byte. */
+export function byteString(value: string): string {
+  for (let at = 0; at < value.length; at++)
+    if (value.charCodeAt(at) > 127) return Array.from(utf8(value), (byte) => String.fromCharCode(byte)).join("");
+  return value;
+}

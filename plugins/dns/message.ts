@@ -8,7 +8,7 @@
  */
 import dnsPacket from "dns-packet";
 import { copyOf, headerBytes, word } from "../../core/dns/packets.ts";
-import { type Bytes, utf8 } from "../../core/types/bytes.ts";
+import { type Bytes, byteString, utf8 } from "../../core/types/bytes.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
 import { addressRecord, type DnsRecord, rcodes, recordTypes } from "./records.ts";
 
@@ -273,16 +273,6 @@ export function nameFits(name: string): boolean {
     if (end === start || end - start > labelBytesMax) return false;
   }
   return bytes.length + 2 <= nameBytesMax;
-}
-
-/**
- * Turns the UTF-8 bytes of a name into a string with one character per byte. writer.ts writes
- * names from this form.
- */
-export function byteString(name: string): string {
-  for (let at = 0; at < name.length; at++)
-    if (name.charCodeAt(at) > 127) return Array.from(utf8(name), (byte) => String.fromCharCode(byte)).join("");
-  return name;
 }
 
 interface LooseRecord {

@@ -6,9 +6,9 @@
  * `takeWritten` returns a copy.
  */
 import { assert, unreachable } from "../../core/types/errors.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
+import { type Bytes, byteString } from "../../core/types/bytes.ts";
 import { headerBytes, labelBytesMax, roomToSend, word } from "../../core/dns/packets.ts";
-import { byteString, type DnsQuery, messageBytesMax } from "./message.ts";
+import { type DnsQuery, messageBytesMax } from "./message.ts";
 import { type DnsRecord, type Owner, recordType, recordTypes } from "./records.ts";
 
 export interface Sections {

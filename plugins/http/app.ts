@@ -15,7 +15,7 @@ import { RegExpRouter } from "hono/router/reg-exp-router";
 import type { AgentConfig } from "../../core/config/config.ts";
 import type { DirectRequest } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
-import { utf8 } from "../../core/types/bytes.ts";
+import { byteString, utf8 } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { escapePath } from "../../core/go/url.ts";
 import { authorizedStream, callerOf, isBlocked, mayWrite, permissionFor } from "./access.ts";
@@ -294,10 +294,7 @@ type ExtraHeaders = Readonly<Record<"api" | "page", readonly string[]>>;
 /** Returns the configured `response_headers`, and for the API those that describe the agent. */
 function extraHeaders(config: AgentConfig): ExtraHeaders {
   // Each character of a header is one byte, and Consul sends these values as UTF-8.
-  const page = Object.entries(config.http.responseHeaders).flatMap(([name, value]) => [
-    name,
-    Array.from(utf8(value), (byte) => String.fromCharCode(byte)).join(""),
-  ]);
+  const page = Object.entries(config.http.responseHeaders).flatMap(([name, value]) => [name, byteString(value)]);
   const translation = config.translateWanAddrs ? ["X-Consul-Translate-Addresses", "true"] : [];
   const policy = config.acl.isEnabled ? ["X-Consul-Default-Acl-Policy", config.acl.defaultPolicy] : [];
   return { page, api: [...page, ...translation, ...policy] };

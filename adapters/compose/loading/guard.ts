@@ -42,11 +42,12 @@ export function guarded(plugin: AnyPlugin, config: unknown, report: Report): Any
         );
       try {
         // The leader reconciles no members while it waits for a routine.
+        const step = (work: () => unknown) => attempt("failed in a leader routine", startTimeMax, async () => work());
         const bounded = (routine: LeaderRoutine): LeaderRoutine => ({
-          start: () => void attempt("failed in a leader routine", startTimeMax, async () => routine.start?.()),
-          initialize: () => attempt("failed in a leader routine", startTimeMax, async () => routine.initialize?.()),
-          reconfigure: () => attempt("failed in a leader routine", startTimeMax, async () => routine.reconfigure?.()),
-          stop: () => void attempt("failed in a leader routine", startTimeMax, async () => routine.stop?.()),
+          start: () => void step(() => routine.start?.()),
+          initialize: () => step(() => routine.initialize?.()),
+          reconfigure: () => step(() => routine.reconfigure?.()),
+          stop: () => void step(() => routine.stop?.()),
         });
         const extend: typeof context.extend = (point, extension) =>
           point.name === leaderRoutines.name
