@@ -1,7 +1,7 @@
 /** The ACL authorizer (Consul's `acl.Authorizer`): permissions, and the decisions about them. */
 
 /** The resources whose rules have no names. */
-export const plainResources = ["acl", "keyring", "mesh", "operator"] as const;
+export const plainResources = ["acl", "keyring", "mesh", "operator", "peering"] as const;
 /** The rules of "agent" and "session" name nodes, and those of "intention" name services. */
 export const resources = [
   "agent",

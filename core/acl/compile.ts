@@ -126,8 +126,8 @@ class MergedAuthorizer implements Authorizer {
     if (action === "write-prefix") return index.ruleForAll(name, action);
     if (resource === "intention" && name === "*")
       return action === "read" ? index.ruleForAny(action) : index.ruleForAll("", action);
-    // The rule for "mesh" was split off that for "operator" in Consul 1.11.
-    if (resource === "mesh") return index.ruleFor("") ?? this.#indexes.operator.ruleFor("");
+    // Consul split these two rules off that for "operator", which still decides without them.
+    if (resource === "mesh" || resource === "peering") return index.ruleFor("") ?? this.#indexes.operator.ruleFor("");
     const rule = index.ruleFor(hasNames(resource) ? name : "");
     return action === "write" && this.#follows(rule, resource, action) ? (this.#narrowerBan(resource, name, rule) ?? rule) : rule;
   }

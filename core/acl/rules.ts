@@ -6,7 +6,7 @@
  *   operator = "read"
  *
  * As in Consul, the case of words does not matter, and unknown words are ignored. So a policy that
- * was written for a later version, with `peering`, is still accepted. But a new policy is refused
+ * was written for a later version, with `identity`, is still accepted. But a new policy is refused
  * if it has a `deny` that would be ignored or overridden.
  */
 import { parseJson } from "../go/json.ts";
@@ -44,7 +44,7 @@ interface Block {
   readonly intentions: string;
 }
 
-/** Before Consul 1.4 ("legacy"), names are prefixes; "_prefix", `acl` and `mesh` are unknown. */
+/** Before Consul 1.4 ("legacy"), names are prefixes; "_prefix" and later words are unknown. */
 export type Syntax = "current" | "legacy";
 
 /** Returns the rules unmerged. Throws `rejected`, in Consul's words. */
@@ -73,7 +73,7 @@ export function* checkNewRules(text: string, syntax: Syntax = "current"): Steps<
 }
 
 /** Resources of later versions. Nothing here asks for them, so a `deny` loses nothing. */
-const laterWords: ReadonlySet<string> = new Set(["peering", "identity", "identity_prefix"]);
+const laterWords: ReadonlySet<string> = new Set(["identity", "identity_prefix"]);
 
 function* rulesOf({ plain, blocks }: { plain: ReadonlyMap<Resource, string>; blocks: readonly Block[] }): Steps<readonly Rule[]> {
   const rules: Rule[] = [];
@@ -119,7 +119,7 @@ export function* decodeRules(text: string, syntax: Syntax) {
       : yield* Body.of(yield* parseHclFile(text), "root", stringOf);
     const plain = new Map<Resource, string>();
     for (const resource of plainResources)
-      if (!isLegacy || (resource !== "acl" && resource !== "mesh")) plain.set(resource, yield* root.text(resource));
+      if (!isLegacy || resource === "keyring" || resource === "operator") plain.set(resource, yield* root.text(resource));
     const blocks: Block[] = [];
     const bodies = [root];
     for (const resource of Object.keys(goTypes) as BlockResource[]) {

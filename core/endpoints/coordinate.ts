@@ -34,7 +34,7 @@ export function coordinateHandlers(served: CoordinateServer): readonly NamedHand
         const datacenter = requestDatacenter(args);
         const update = decodeCoordinateUpdate(args);
         const command = { kind: "coordinates", updates: [update] } as const;
-        if (datacenter === config().datacenter) {
+        if (datacenter === "" || datacenter === config().datacenter) {
           await served.aclStore?.permit(command, { token: args.text("Token"), cancel: call.cancel });
           batch.add(update);
         } else await write(served, command, args, call);

@@ -7,7 +7,7 @@ import { encodeList } from "../codec/msgpack.ts";
 import type { Steps } from "../types/steps.ts";
 import type { Bytes } from "../types/bytes.ts";
 import { type Call, type NamedHandler, readCall, type HandlerContext } from "./dispatch/method.ts";
-import { encodeQueryMeta, requestDatacenter } from "./wire/query-options.ts";
+import { encodeQueryMeta } from "./wire/query-options.ts";
 import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
 import { decodeFilter, encodeSelection, encodeSource } from "./dispatch/selection.ts";
 import {
@@ -30,7 +30,6 @@ export function internalHandlers(served: InternalServer): readonly NamedHandler[
     [
       "Internal.EventFire",
       async (args) => {
-        requestDatacenter(args);
         await served.fireEvent(args.text("Name"), args.bytes("Payload") ?? new Uint8Array(0));
         return encodeQueryMeta({ index: 0, knownLeader: true, lastContact: 0 });
       },

@@ -6,7 +6,6 @@ import type { Value } from "../codec/msgpack.ts";
 import { emptyBytes } from "../types/bytes.ts";
 import { rejected, unreachable } from "../types/errors.ts";
 import { type Call, type HandlerContext, type NamedHandler, write, writeCall } from "./dispatch/method.ts";
-import { requestDatacenter } from "./wire/query-options.ts";
 import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
 import { decodeKv, encodeKv } from "./wire/records.ts";
 import { exactText, listOrNil, type Struct, structs } from "./wire/values.ts";
@@ -44,7 +43,6 @@ export function kvHandlers(served: HandlerContext): readonly NamedHandler[] {
     [
       "KVS.Apply",
       async (args, call) => {
-        requestDatacenter(args);
         const op = decodeKvOp(args);
         return encodeKvResult(op, await write(served, { kind: "kv", op, now: served.store.now() }, args, call));
       },

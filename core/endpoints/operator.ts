@@ -7,7 +7,7 @@ import { Fields } from "../codec/fields.ts";
 import { goQuote } from "../go/text.ts";
 import type { NodeId } from "../types/ids.ts";
 import { type Call, type NamedHandler, readCall, writeCall } from "./dispatch/method.ts";
-import { decodeQueryOptions, requestDatacenter } from "./wire/query-options.ts";
+import { decodeQueryOptions } from "./wire/query-options.ts";
 import { type Struct, structs } from "./wire/values.ts";
 import { rejected } from "../types/errors.ts";
 
@@ -16,7 +16,6 @@ export function operatorHandlers(cluster: ClusterApi): readonly NamedHandler[] {
     [
       "Operator.RaftGetConfiguration",
       async (args) => {
-        requestDatacenter(args);
         const { consistency, token } = decodeQueryOptions(args);
         return { Index: 0, Servers: (await cluster.raftServers({ consistency, token })).map(encodePeer) };
       },
@@ -24,7 +23,6 @@ export function operatorHandlers(cluster: ClusterApi): readonly NamedHandler[] {
     [
       "Operator.RaftRemovePeerByID",
       async (args) => {
-        requestDatacenter(args);
         const id = args.text("ID");
         return remove(cluster, args.text("Token"), (peer) => peer.id === id, `id ${goQuote(id)}`);
       },
@@ -32,7 +30,6 @@ export function operatorHandlers(cluster: ClusterApi): readonly NamedHandler[] {
     [
       "Operator.RaftRemovePeerByAddress",
       async (args) => {
-        requestDatacenter(args);
         const address = args.text("Address");
         return remove(cluster, args.text("Token"), (peer) => peer.address === address, `address ${goQuote(address)}`);
       },
@@ -40,7 +37,6 @@ export function operatorHandlers(cluster: ClusterApi): readonly NamedHandler[] {
     [
       "Operator.TransferLeader",
       async (args) => {
-        requestDatacenter(args);
         await cluster.transferLeadership(args.text("ID") || undefined, { token: args.text("Token") });
         return { Success: true };
       },

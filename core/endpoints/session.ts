@@ -83,7 +83,6 @@ const noSession: NewSession = {
 /** Returns the ID of the created session, or "" after a session was destroyed. */
 async function apply(served: SessionServer, args: Fields, call: RpcCall): Promise<string> {
   const { store, config, crypto } = served;
-  requestDatacenter(args);
   const request = decodeSessionOp(args);
   if (request.op === "destroy") {
     await write(served, { kind: "sessionDestroy", id: request.id, now: store.now() }, args, call);

@@ -43,6 +43,8 @@ function rulesForEverything(level: "read" | "write"): string {
     plain("keyring"),
     named("node"),
     plain("operator"),
+    plain("mesh"),
+    plain("peering"),
     named("query"),
     named("service", `\n\t${plain("intentions")}`),
     named("session"),
@@ -52,7 +54,7 @@ function rulesForEverything(level: "read" | "write"): string {
 const globalManagement: AclFields<"policies"> = {
   id: `${reservedPrefix}01`,
   name: "global-management",
-  description: "Builtin Policy that grants unlimited access",
+  description: "A built-in policy that grants read and write access to all Consul features",
   rules: rulesForEverything("write"),
   datacenters: [],
   hash: "",
@@ -62,7 +64,7 @@ const globalReadOnly: AclFields<"policies"> = {
   ...globalManagement,
   id: readOnlyPolicyId,
   name: "builtin/global-read-only",
-  description: "Builtin Policy that grants unlimited read-only access to all components",
+  description: "A built-in policy that grants read-only access to all Consul features",
   rules: rulesForEverything("read"),
 };
 

@@ -24,6 +24,7 @@ const rows = [
 
   { files: /^(?:interop|targets)\//, once: "all" },
   { files: /^console\//, once: "all" },
+  { files: /^recordings\//, once: "all", everywhere: "long" },
 
   { files: /^docs\/translations$/, once: "default" },
   { files: /^docs\/guides$/, once: "long" },

@@ -105,7 +105,7 @@ describe("the page Access", needsChromium, () => {
       async (page) => {
         await sees(page, "global-management");
         await accessible(page);
-        await page.getByRole("link", { name: "Master Token" }).click();
+        await page.getByRole("link", { name: "Initial Management Token" }).click();
         await sees(page, 'acl = "write"');
         await sees(page, "此令牌能否…");
         assert.equal(await page.getByRole("button", { name: /复制密钥|保存|克隆|删除/ }).count(), 0);

@@ -1,7 +1,6 @@
 /** The fields that every read has: options in the request, and meta in the reply. */
 import type { Consistency, ReadMeta } from "../../api/store.ts";
 import type { Fields } from "../../codec/fields.ts";
-import { noPathToDatacenter } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import { millisField, nanoseconds, type Struct } from "./values.ts";
 
@@ -65,12 +64,7 @@ export function decodeQueryMeta(fields: Fields): ReadMeta {
   };
 }
 
-/**
- * Returns the datacenter that a request is for. Throws Consul's error if the request names none.
- * Consul's own clients always name one.
- */
+/** The datacenter that a request is for. "" means that of the server, here and in the store. */
 export function requestDatacenter(args: Fields): string {
-  const datacenter = args.text("Datacenter");
-  if (datacenter === "") throw noPathToDatacenter();
-  return datacenter;
+  return args.text("Datacenter");
 }

@@ -50,7 +50,7 @@ export class AclRoutine {
         writes.push(raft.write({ kind: "aclPut", table: "policies", index: 0, record: hashed(crypto, policy) }));
     const secret = config.acl.initialManagement;
     if (secret !== "" && findBySecret(options, secret) === undefined) {
-      const token = managementToken(options, { description: "Master Token", secret });
+      const token = managementToken(options, { description: "Initial Management Token", secret });
       const isFirst = catalog.evaluate<"aclResetIndex">({ kind: "aclResetIndex" }).answer === 0;
       writes.push(
         raft.write(isFirst ? { kind: "aclBootstrap", token, resetIndex: 0 } : { kind: "aclPut", table: "tokens", record: token }),

@@ -296,7 +296,7 @@ export const aclTopic: Topic = {
       summary: "Explain a decision",
       acl: toAsk,
       uses: [
-        query("resource", string, "Such as `service` or `key`.", "required"),
+        query("resource", string, "Such as `service`, `key`, `mesh` or `peering`.", "required"),
         query("access", string, "`read` or `write`, and for keys also `list` or `write-prefix`.", "required"),
         query("segment", string, "The name of the service, key or other resource."),
         accessor,

@@ -38,10 +38,7 @@ const unknownSession = "11111111-1111-1111-1111-111111111111";
 
 /** Requests that Consul 1.8.7 refused, with its texts. */
 const refusals: readonly (readonly [method: string, args: Encodable, text: string])[] = [
-  ["KVS.Get", { Key: "a" }, "No path to datacenter"],
   ["KVS.Get", { Datacenter: "dc9", Key: "a" }, "No path to datacenter"],
-  ["Coordinate.Update", { Node: "n" }, "No path to datacenter"],
-  ["Operator.RaftGetConfiguration", {}, "No path to datacenter"],
   ["Operator.RaftRemovePeerByAddress", dc, 'address "" was not found in the Raft configuration'],
   ["Operator.RaftRemovePeerByID", { ...dc, ID: "x" }, 'id "x" was not found in the Raft configuration'],
   ["KVS.Apply", dc, "Must provide key"],

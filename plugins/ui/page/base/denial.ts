@@ -7,7 +7,7 @@ const denial = /(?:AccessorID '([\w-]+)'|anonymous token) lacks permission '(\w+
 export function readDenial(message: string): { accessor: string | undefined; rule: string } | undefined {
   const [, accessor, resource, level, name, isTree] = denial.exec(message) ?? [];
   if (resource === undefined) return undefined;
-  if (/^(acl|keyring|operator)$/.test(resource)) return { accessor, rule: `${resource} = "${level}"` };
+  if (/^(acl|keyring|mesh|operator|peering)$/.test(resource)) return { accessor, rule: `${resource} = "${level}"` };
   const isPrefix = isTree || level === "list" || name === undefined;
   return { accessor, rule: `${resource}${isPrefix ? "_prefix" : ""} ${name ?? '""'} { policy = "${level}" }` };
 }
