@@ -35,7 +35,6 @@ export {
 // The catalog: keys, watches and filter expressions.
 export { readKey } from "../api/read-key.ts";
 export { Catalog } from "../catalog/catalog.ts";
-export { selectorsOf } from "../catalog/filter/entry-fields.ts";
 export type { Field, FieldTable } from "../catalog/filter/filter-fields.ts";
 export { compileFilter, type Predicate, serverPrefix } from "../catalog/filter/filter.ts";
 export { idFault, idLookupFault } from "../catalog/model/uuid.ts";
@@ -103,20 +102,18 @@ export { caRoots, decodeCaConfiguration, decodeRoots, writeRoots } from "../endp
 
 // Connect: intentions.
 export * from "../api/intentions.ts";
-export { entryIndexes } from "../catalog/apply/intentions.ts";
 export { checkMatchedNames } from "../catalog/query/intentions.ts";
-export { decodePermissions } from "../connect/intention-permissions.ts";
 export type { IntentionDraft } from "../connect/intention-rules.ts";
 export * from "../connect/intentions.ts";
-export { decodeServiceIntentions, type DestinationDraft, intentionsKind } from "../connect/service-intentions.ts";
+export { intentionsKind } from "../connect/service-intentions.ts";
 
 // Connect: config entries and discovery chains.
-export { type ConfigEntry, type EntryKind, storedName } from "../connect/config-entries.ts";
+export { type ConfigEntry, hashOf, type Permission as RequestPermission, storedName } from "../connect/config-entries.ts";
 export { type ChainOverrides, chainShape, overridesShape } from "../connect/discovery-chain.ts";
-export { decodeStruct, statedKind } from "../connect/entry-decode.ts";
+export { decodeStruct, entryKindOf } from "../connect/entry-decode.ts";
 export { shapedJson } from "../connect/entry-json.ts";
 export { parseEntry } from "../connect/entry-rules.ts";
-export { entryShapes, isEntryKind, serviceIntentionsShape } from "../connect/entry-schema.ts";
+export { entryKinds, entryShapes, isEntryKind, omittedKinds, requestRulesShape } from "../connect/entry-schema.ts";
 export { discoveryChain } from "../endpoints/discovery-chain.ts";
 
 // Prepared queries.

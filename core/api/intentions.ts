@@ -1,14 +1,10 @@
 /** Turns requests about intentions into commands, for the HTTP API and the server port alike. */
 import type { ConnectCommandOf } from "../catalog/model/connect-records.ts";
 import { idLookupFault } from "../catalog/model/uuid.ts";
-import { type IntentionDraft, intentionOf } from "../connect/intention-rules.ts";
-import type { Intention } from "../connect/intentions.ts";
-import type { DestinationDraft } from "../connect/service-intentions.ts";
+import { type IntentionDraft, intentionOf, namedIntentionOf } from "../connect/intention-rules.ts";
 import { goQuote } from "../go/text.ts";
 import type { Clock, Crypto } from "../ports/mod.ts";
-import { Turns } from "../time/turns.ts";
 import { type AgentError, rejected } from "../types/errors.ts";
-import type { LogIndex } from "../types/ids.ts";
 
 /** The sources of IDs and times. */
 export interface IdAndTimeSource {
@@ -27,9 +23,7 @@ export function intentionPut(
 ): ConnectCommandOf<"intentionPut"> {
   if (mode === "create" && draft.id !== "") throw rejected("ID must be empty when creating a new intention");
   if (mode === "update") checkId(draft.id);
-  if (mode !== "upsert" && draft.permissions.length > 0)
-    throw rejected("Permissions must not be set when using the legacy APIs. Use /v1/connect/intentions/exact");
-  const intention = intentionOf(mode === "upsert" ? { ...draft, id: "" } : draft, crypto, clock.wall());
+  const intention = mode === "upsert" ? namedIntentionOf(draft) : intentionOf(draft, crypto, clock.wall());
   return { kind: "intentionPut", mode, intention };
 }
 
@@ -41,21 +35,6 @@ export function intentionDelete(id: string): ConnectCommandOf<"intentionDelete">
 /** The error for a deletion that found nothing. */
 export function notDeleted(id: string): AgentError {
   return rejected(`Cannot delete non-existent intention: '${id}'`);
-}
-
-/** `index` is the ModifyIndex that the entry must have. */
-export async function intentionsReplace(
-  { clock, crypto }: IdAndTimeSource,
-  { destination, drafts }: DestinationDraft,
-  index: LogIndex | undefined,
-): Promise<ConnectCommandOf<"intentionsReplace">> {
-  const turns = new Turns(clock);
-  const intentions: Intention[] = [];
-  for (const draft of drafts) {
-    intentions.push(intentionOf({ ...draft, id: "", destination }, crypto, clock.wall()));
-    if (turns.over) await turns.next();
-  }
-  return { kind: "intentionsReplace", destination, intentions, ...(index !== undefined && { index }) };
 }
 
 export function checkSourceType(type: string): void {

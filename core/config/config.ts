@@ -5,7 +5,6 @@
  */
 import type { GossipConfig } from "../swim/config.ts";
 import type { ConfigEntry } from "../connect/config-entries.ts";
-import type { DestinationDraft } from "../connect/service-intentions.ts";
 import type { AclConfig } from "./acl.ts";
 import type { ListenAddress } from "./addresses/addresses.ts";
 import type { ConnectConfig } from "./connect.ts";
@@ -228,7 +227,7 @@ export interface AgentConfig {
   readonly disableHostNodeId: boolean;
 
   /** The leader of the primary datacenter writes those that are missing. */
-  readonly bootstrapEntries: readonly (ConfigEntry | DestinationDraft)[];
+  readonly bootstrapEntries: readonly ConfigEntry[];
   readonly enableCentralServiceConfig: boolean;
 
   /** The configured watches, as they were written. plugins/watches interprets them. */

@@ -7,6 +7,8 @@
  * entry-schema.ts has the fields as data, and service-config.ts the effect of defaults on a proxy.
  * discovery-chain.ts and gateways.ts have the routes and links that follow from entries.
  */
+import { formatHash, hashString } from "../go/hash-structure.ts";
+import { jsonValue } from "../go/json-write.ts";
 import { goQuote } from "../go/text.ts";
 import { rejected } from "../types/errors.ts";
 import type { JsonObject, StringMap } from "../types/json.ts";
@@ -14,13 +16,15 @@ import type { JsonObject, StringMap } from "../types/json.ts";
 type Optional<Fields> = Readonly<Partial<Fields>>;
 type Texts<Key extends string> = Optional<Record<Key, string>>;
 
-type Destination = Texts<"Service" | "ServiceSubset" | "Namespace">;
-type Defaults = { MeshGateway: Texts<"Mode">; Expose: JsonObject };
+type Destination = Texts<"Service" | "ServiceSubset" | "Namespace" | "Partition">;
+export type Target = Destination & Texts<"Datacenter" | "Peer">;
+type Defaults = Texts<"Mode" | "MutualTLSMode"> &
+  Record<"Expose" | "TransparentProxy", JsonObject> & { MeshGateway: Texts<"Mode">; EnvoyExtensions: readonly JsonObject[] };
 
-/** A test of a header, or of a parameter of the query. */
-type ValueMatch = Texts<"Name" | "Exact" | "Prefix" | "Suffix" | "Regex"> & Optional<{ Present: boolean; Invert: boolean }>;
-type HttpMatch = Texts<"PathExact" | "PathPrefix" | "PathRegex"> &
-  Optional<{ Header: readonly ValueMatch[]; QueryParam: readonly ValueMatch[]; Methods: readonly string[] }>;
+export type HeaderChanges = Optional<{ Add: StringMap; Set: StringMap; Remove: readonly string[] }>;
+type Headers = Optional<Record<"RequestHeaders" | "ResponseHeaders", HeaderChanges>>;
+export type HttpMatch = Texts<"PathExact" | "PathPrefix" | "PathRegex"> &
+  Optional<{ Header: readonly JsonObject[]; QueryParam: readonly JsonObject[]; Methods: readonly string[] }>;
 
 export type Route = Optional<{
   Match: Optional<{ HTTP: HttpMatch }>;
@@ -29,24 +33,60 @@ export type Route = Optional<{
     Optional<{ NumRetries: number; RetryOnConnectFailure: boolean; RetryOnStatusCodes: readonly number[] }>;
 }>;
 
+export type Split = Destination & Headers & { readonly Weight?: number };
+
+export type LoadBalancer = Texts<"Policy"> &
+  Optional<{ RingHashConfig: JsonObject; LeastRequestConfig: JsonObject; HashPolicies: readonly JsonObject[] }>;
+
+type Sds = Optional<{ SDS: Texts<"ClusterName" | "CertResource"> }>;
+export type Tls = Sds &
+  Texts<"TLSMinVersion" | "TLSMaxVersion"> &
+  Optional<{ Enabled: boolean; CipherSuites: readonly string[] }>;
+
 export type Listener = Optional<{
   Port: number;
   Protocol: string;
-  Services: readonly { readonly Name: string; readonly Hosts?: readonly string[] }[];
+  TLS: Tls;
+  Services: readonly ({ readonly Name: string } & Headers & Optional<{ Hosts: readonly string[]; TLS: Sds }>)[];
 }>;
 
+export type UpstreamDefaults = Texts<"Name" | "Peer" | "Protocol"> & Optional<{ ConnectTimeoutMs: number }>;
+
+export type JwtDemand = Optional<{ Providers: readonly Texts<"Name">[] }>;
+export type Permission = Optional<{ Action: string; HTTP: HttpMatch; JWT: JwtDemand }>;
+/** Names that place a source outside this cluster. */
+export type Remote = Texts<"Peer" | "SamenessGroup" | "Partition">;
+export type Source = Remote &
+  Texts<"Name" | "Namespace" | "Action" | "Type" | "Description" | "LegacyID"> &
+  Optional<Record<"Precedence" | "LegacyCreateTime" | "LegacyUpdateTime", number>> &
+  Optional<{ Permissions: readonly Permission[]; LegacyMeta: StringMap }>;
+
+/** The fields that code reads. Entries also hold the others of their shape, which are for Envoy. */
 type Bodies = {
-  "proxy-defaults": Defaults & { Config: JsonObject };
-  "service-defaults": Defaults & Texts<"Protocol" | "ExternalSNI">;
+  mesh: { AllowEnablingPermissiveMutualTLS: boolean; TLS: Optional<Record<"Incoming" | "Outgoing", Tls>> };
+  "proxy-defaults": Defaults & { Config: JsonObject; AccessLogs: JsonObject };
+  "service-defaults": Defaults &
+    Texts<"Protocol" | "ExternalSNI" | "BalanceInboundConnections"> &
+    Record<"MaxInboundConnections" | "LocalConnectTimeoutMs" | "LocalRequestTimeoutMs", number> & {
+      UpstreamConfig: Optional<{ Defaults: UpstreamDefaults; Overrides: readonly UpstreamDefaults[] }>;
+      Destination: Optional<{ Addresses: readonly string[] }>;
+    };
   "service-router": { Routes: readonly Route[] };
-  "service-splitter": { Splits: readonly (Destination & { readonly Weight?: number })[] };
-  "service-resolver": Texts<"DefaultSubset" | "ConnectTimeout"> & {
+  "service-splitter": { Splits: readonly Split[] };
+  "service-resolver": Texts<"DefaultSubset" | "ConnectTimeout" | "RequestTimeout"> & {
     Subsets: Readonly<Record<string, Optional<{ Filter: string; OnlyPassing: boolean }>>>;
-    Redirect: Destination & Texts<"Datacenter">;
-    Failover: Readonly<Record<string, Destination & { readonly Datacenters?: readonly string[] }>>;
+    Redirect: Target;
+    Failover: Readonly<Record<string, Destination & Optional<{ Datacenters: readonly string[]; Targets: readonly Target[] }>>>;
+    LoadBalancer: LoadBalancer;
   };
-  "ingress-gateway": { TLS: Optional<{ Enabled: boolean }>; Listeners: readonly Listener[] };
-  "terminating-gateway": { Services: readonly ({ readonly Name: string } & Texts<"CAFile" | "CertFile" | "KeyFile" | "SNI">)[] };
+  "ingress-gateway": { TLS: Tls; Listeners: readonly Listener[] };
+  "terminating-gateway": {
+    Services: readonly ({ readonly Name: string; readonly DisableAutoHostRewrite?: boolean } & Texts<
+      "CAFile" | "CertFile" | "KeyFile" | "SNI"
+    >)[];
+  };
+  "jwt-provider": { ClockSkewSeconds: number; JSONWebKeySet: Optional<{ Local: Texts<"JWKS">; Remote: Texts<"URI"> }> };
+  "service-intentions": { Sources: readonly Source[]; JWT: JwtDemand };
 };
 
 export type EntryKind = keyof Bodies;
@@ -55,21 +95,31 @@ export type ConfigEntry<Kind extends EntryKind = EntryKind> = {
   [Each in Kind]: { readonly Kind: Each; readonly Name: string; readonly Meta?: StringMap } & Optional<Bodies[Each]>;
 }[Kind];
 
-/** The only entry of proxy-defaults is "global". Throws `rejected` for another name. */
+/** There is one entry of mesh, and one of proxy-defaults. Throws `rejected` for another name. */
 export function storedName(kind: EntryKind, name: string): string {
+  if (kind === "mesh") return kind;
   if (kind !== "proxy-defaults") return name;
   if (name === "" || name === "global") return "global";
   throw rejected(`invalid name (${goQuote(name)}), only "global" is supported`);
 }
 
+/** A secondary datacenter of Consul copies an entry when this has changed. Consul's values differ. */
+export function hashOf(entry: ConfigEntry): bigint {
+  return BigInt(`0x${formatHash(hashString(jsonValue(entry)))}`);
+}
+
 /** The other services to which a router, a splitter or a resolver leads, each once. */
 export function servicesNamedBy(entry: ConfigEntry): readonly string[] {
-  const names = destinationsOf(entry).flatMap((destination) => destination?.Service || []);
+  const names = destinationsOf(entry).flatMap((destination) => (!destination?.Peer && destination?.Service) || []);
   return [...new Set(names)].filter((name) => name !== entry.Name);
 }
 
-function destinationsOf(entry: ConfigEntry): readonly (Destination | undefined)[] {
+function destinationsOf(entry: ConfigEntry): readonly (Target | undefined)[] {
   if (entry.Kind === "service-router") return (entry.Routes ?? []).map((route) => route.Destination);
   if (entry.Kind === "service-splitter") return entry.Splits ?? [];
-  return entry.Kind === "service-resolver" ? [entry.Redirect, ...Object.values(entry.Failover ?? {})] : [];
+  if (entry.Kind !== "service-resolver") return [];
+  return [
+    entry.Redirect,
+    ...Object.values(entry.Failover ?? {}).flatMap((failover): readonly Target[] => failover.Targets ?? [failover]),
+  ];
 }

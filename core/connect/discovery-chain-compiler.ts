@@ -3,9 +3,9 @@ import { parseDuration } from "../go/duration.ts";
 import { formatHash, hashInt, hashMap, hashString } from "../go/hash-structure.ts";
 import { goQuote } from "../go/text.ts";
 import { type AgentError, rejected } from "../types/errors.ts";
-import { isEmpty } from "../types/json.ts";
+import { isEmpty, withoutEmpty } from "../types/json.ts";
 import { chainStepsMax, splitterDepthMax } from "../types/work-limits.ts";
-import type { ConfigEntry, Route } from "./config-entries.ts";
+import type { ConfigEntry, HeaderChanges, Route, Split, Target } from "./config-entries.ts";
 import {
   type ChainNode,
   type ChainOverrides,
@@ -22,7 +22,7 @@ const usualConnectTimeout = "5s";
 /** Long names are copied into many nodes, so they count as several steps. */
 const charactersPerStep = 128;
 
-type Place = Pick<ChainTarget, "Service" | "ServiceSubset" | "Namespace" | "Datacenter">;
+type Place = Pick<ChainTarget, "Service" | "ServiceSubset" | "Namespace" | "Partition" | "Datacenter" | "Peer">;
 type Resolver = Omit<ConfigEntry<"service-resolver">, "Kind" | "Name">;
 
 interface Sources {
@@ -65,9 +65,18 @@ class Compiler {
       throw this.#fault(`uses a protocol ${goQuote(this.#protocol)} that does not permit advanced routing or splitting behavior`);
     const protocol = this.#overridden("OverrideProtocol", this.#protocol, overrides.OverrideProtocol);
     const effective = Object.fromEntries([...this.#effective].map((name) => [name, overrides[name]]));
+    const [global, own] = [this.#find("proxy-defaults", "global"), this.#find("service-defaults", service)];
+    const first = this.#nodes.get(start);
+    const isDefault = first?.Type === "resolver" && first.Resolver.Default && this.#targets.get(first.Name)?.Service === service;
     return {
       ServiceName: service,
       Namespace: "default",
+      Partition: "default",
+      ...withoutEmpty({
+        Default: isDefault === true,
+        ServiceMeta: own?.Meta ?? {},
+        EnvoyExtensions: [...(global?.EnvoyExtensions ?? []), ...(own?.EnvoyExtensions ?? [])],
+      }),
       Datacenter: compileIn,
       ...(this.#effective.size > 0 && { CustomizationHash: customizationHash(effective) }),
       Protocol: protocol,
@@ -82,8 +91,11 @@ class Compiler {
     const router = this.#routing("service-router", service);
     if (router === undefined) return this.#splitter(home, []);
     this.#agreeOnProtocol(service);
-    const Name = `${service}.default`;
-    const last: Route = { Match: { HTTP: { PathPrefix: "/" } }, Destination: { Service: service, Namespace: "default" } };
+    const Name = nodeName(service);
+    const last: Route = {
+      Match: { HTTP: { PathPrefix: "/" } },
+      Destination: { Service: service, Namespace: "default", Partition: "default" },
+    };
     const Routes = [...(router.Routes ?? []), last].map((Definition) => ({
       Definition,
       NextNode: this.#splitter(moved(home, Definition.Destination), [`router:${Name}`]),
@@ -93,45 +105,64 @@ class Compiler {
 
   /** `path` has the keys of the nodes that led here. */
   #splitter(place: Place, path: readonly string[]): string {
-    const Name = `${place.Service}.default`;
+    const Name = nodeName(place.Service);
     this.#step(Name);
     if (place.ServiceSubset === undefined && this.#nodes.has(`splitter:${Name}`)) return `splitter:${Name}`;
     const Splits = this.#splits(place, path);
-    return Splits === undefined ? this.#resolver(place) : this.#add({ Type: "splitter", Name, Splits });
+    if (Splits === undefined) return this.#resolver(place);
+    // Envoy hashes a request before it splits, so the first resolver that hashes decides.
+    const LoadBalancer = Splits.map(({ NextNode }) => this.#nodes.get(NextNode)?.LoadBalancer).find(
+      (balancer) => balancer?.Policy === "ring_hash" || balancer?.Policy === "maglev",
+    );
+    return this.#add({ Type: "splitter", Name, Splits, ...(LoadBalancer && { LoadBalancer }) });
   }
 
   /** Merges splitters behind this one into it. Undefined if calls to the place are not split. */
   #splits({ Service: service, ServiceSubset }: Place, path: readonly string[]): readonly ChainSplit[] | undefined {
     const splitter = ServiceSubset === undefined ? this.#routing("service-splitter", service) : undefined;
     if (splitter === undefined) return undefined;
-    const key = `splitter:${service}.default`;
+    const key = `splitter:${nodeName(service)}`;
     const further = [...path, key];
     if (path.includes(key)) throw rejected(`detected circular reference: [${further.join(" -> ")}]`);
     if (further.length > splitterDepthMax) throw this.#fault(`has more than ${splitterDepthMax} routers and splitters in a row`);
-    return (splitter.Splits ?? []).flatMap(({ Weight = 0, Namespace: _, ...destination }) => {
+    return (splitter.Splits ?? []).flatMap((definition) => {
+      const { Weight = 0, Namespace: _, Partition: __, ...destination } = definition;
       this.#step(key);
       const next = moved(this.#placeOf(service), destination);
       const inner = next.Service === service ? undefined : this.#splits(next, further);
-      return inner?.map((each) => split(shareOf(Weight, each.Weight ?? 0), each.NextNode)) ?? split(Weight, this.#resolver(next));
+      if (inner === undefined) return this.#split(definition, Weight, this.#resolver(next));
+      return inner.map((each) =>
+        this.#split(inheriting(definition, each.Definition), shareOf(Weight, each.Weight ?? 0), each.NextNode),
+      );
     });
+  }
+
+  #split(Definition: Split, Weight: number, NextNode: string): ChainSplit {
+    if (Definition.RequestHeaders || Definition.ResponseHeaders) this.#step(JSON.stringify(Definition));
+    return { Definition, ...(Weight !== 0 && { Weight }), NextNode };
   }
 
   #resolver(asked: Place): string {
     const { place, resolver, Target, ConnectTimeout } = this.#target(asked);
     if (this.#nodes.has(`resolver:${Target}`)) return `resolver:${Target}`;
     const failover = member(resolver.Failover, place.ServiceSubset) ?? member(resolver.Failover, "*");
-    const Targets = (failover?.Datacenters ?? [place.Datacenter]).flatMap((Datacenter) => {
-      const next = moved(place, { ...failover, Datacenter });
+    const wanted = failover?.Targets ?? failover?.Datacenters?.map((Datacenter) => ({ ...failover, Datacenter })) ?? [failover];
+    const Targets = wanted.flatMap((target) => {
+      const next = moved(place, target);
       this.#step(Target);
       // The failover of a failover target does not count.
       return idOf(next) === Target ? [] : this.#target(next).Target;
     });
     const isDefault = Object.keys(resolver).every((key) => key === "Kind" || key === "Name" || key === "Meta");
+    const { LoadBalancer, RequestTimeout } = resolver;
+    if (LoadBalancer) this.#step(JSON.stringify(LoadBalancer));
     return this.#add({
       Type: "resolver",
       Name: Target,
+      ...(LoadBalancer && { LoadBalancer }),
       Resolver: {
         ConnectTimeout,
+        ...(RequestTimeout && { RequestTimeout }),
         ...(isDefault && { Default: true }),
         Target,
         ...(Targets.length > 0 && { Failover: { Targets } }),
@@ -142,33 +173,37 @@ class Compiler {
   /** Adds the target at which calls to a place end. */
   #target(asked: Place) {
     const { place, resolver } = this.#followRedirects(asked);
-    const { Service, ServiceSubset, Datacenter } = place;
+    const { Service, ServiceSubset, Namespace, Datacenter, Peer } = place;
     const Subset = member(resolver.Subsets, ServiceSubset);
     if (ServiceSubset !== undefined && Subset === undefined)
       throw rejected(`service ${goQuote(Service)} does not have a subset named ${goQuote(ServiceSubset)}`);
-    const externalSni = this.#find("service-defaults", Service)?.ExternalSNI;
+    const defaults = Peer ? undefined : this.#find("service-defaults", Service);
+    const externalSni = defaults?.ExternalSNI;
     const feature = (resolver.Redirect && "redirects") ?? (resolver.Subsets && "subsets") ?? (resolver.Failover && "failover");
     if (externalSni !== undefined && feature !== undefined)
       throw rejected(`service ${goQuote(Service)} has an external SNI set; cannot define ${feature} for external services`);
-    const Mode = externalSni !== undefined || Datacenter === this.#request.useIn ? "" : this.#meshGatewayMode(Service);
+    const Mode =
+      externalSni !== undefined || (!Peer && Datacenter === this.#request.legacyUseIn) ? "" : this.#meshGatewayMode(Service);
     this.#step(Mode + (Subset?.Filter ?? externalSni ?? ""));
     const ID = idOf(place);
-    const Name = `${ID}.internal.${this.#trustDomain}`;
+    const Name = [ServiceSubset ?? [], Service, Namespace, Datacenter, "internal", this.#trustDomain].flat().join(".");
+    const override = positive(this.#request.overrides.OverrideConnectTimeout);
+    const ConnectTimeout = this.#overridden(
+      "OverrideConnectTimeout",
+      positive(resolver.ConnectTimeout) ?? usualConnectTimeout,
+      override,
+    );
+    const transparent = { ...this.#find("proxy-defaults", "global")?.TransparentProxy, ...defaults?.TransparentProxy };
     this.#targets.set(ID, {
       ID,
       ...place,
+      ConnectTimeout,
+      ...(transparent["DialedDirectly"] && !externalSni ? { TransparentProxy: { DialedDirectly: true } } : {}),
       ...(Mode !== "" && { MeshGateway: { Mode } }),
       ...(Subset !== undefined && !isEmpty(Subset) && { Subset }),
       ...(externalSni !== undefined && { External: true }),
-      SNI: externalSni ?? Name,
-      Name,
+      ...(!Peer && { SNI: externalSni ?? Name, Name }),
     });
-    const own = positive(resolver.ConnectTimeout) ?? usualConnectTimeout;
-    const ConnectTimeout = this.#overridden(
-      "OverrideConnectTimeout",
-      own,
-      positive(this.#request.overrides.OverrideConnectTimeout),
-    );
     return { place, resolver, Target: ID, ConnectTimeout };
   }
 
@@ -178,6 +213,8 @@ class Compiler {
     for (let place = from; ; ) {
       const id = idOf(place);
       this.#step(id);
+      // The entries of this cluster say nothing about the services of a peer.
+      if (place.Peer) return { place, resolver: {} };
       this.#agreeOnProtocol(place.Service);
       if (visited.has(id)) throw rejected(`detected circular resolver redirect: [${[...visited, id].join(" -> ")}]`);
       visited.add(id);
@@ -218,7 +255,7 @@ class Compiler {
   }
 
   #placeOf(service: string): Place {
-    return { Service: service, Namespace: "default", Datacenter: this.#request.compileIn };
+    return { Service: service, Namespace: "default", Partition: "default", Datacenter: this.#request.compileIn };
   }
 
   #add(node: ChainNode): string {
@@ -238,23 +275,31 @@ class Compiler {
 }
 
 /** A subset belongs to its service, so a move to another service forgets it. */
-function moved(from: Place, to: Partial<Place> = {}): Place {
-  const { Service = from.Service, Namespace = from.Namespace } = to;
+function moved(from: Place, to: Target = {}): Place {
+  const { Service = from.Service, Namespace = from.Namespace, Partition = from.Partition, Peer = from.Peer } = to;
+  if (Peer) return { Service, Namespace, Partition, Peer };
   const ServiceSubset = to.ServiceSubset ?? (Service === from.Service ? from.ServiceSubset : undefined);
-  return {
-    Service,
-    ...(ServiceSubset !== undefined && { ServiceSubset }),
-    Namespace,
-    Datacenter: to.Datacenter || from.Datacenter,
-  };
+  const Datacenter = to.Datacenter || from.Datacenter || "";
+  return { Service, ...(ServiceSubset !== undefined && { ServiceSubset }), Namespace, Partition, Datacenter };
 }
 
-function idOf({ Service, ServiceSubset, Namespace, Datacenter }: Place): string {
-  return `${ServiceSubset === undefined ? "" : `${ServiceSubset}.`}${Service}.${Namespace}.${Datacenter}`;
+/** Consul's agents split an ID at its dots, and expect the partition. */
+function idOf({ Service, ServiceSubset, Namespace, Partition, Datacenter, Peer }: Place): string {
+  return [ServiceSubset ?? [], Service, Namespace, Partition, Peer ? ["external", Peer] : Datacenter].flat().join(".");
 }
 
-function split(Weight: number, NextNode: string): ChainSplit {
-  return Weight === 0 ? { NextNode } : { Weight, NextNode };
+function nodeName(service: string): string {
+  return `${service}.default.default`;
+}
+
+/** A split behind another one changes the headers as both do. Its own values win. */
+function inheriting(outer: Split, inner: Split): Split {
+  const merged = (["RequestHeaders", "ResponseHeaders"] as const).map((field) => {
+    const [first, second]: readonly (HeaderChanges | undefined)[] = [outer[field], inner[field]];
+    const Remove = [...new Set([...(first?.Remove ?? []), ...(second?.Remove ?? [])])];
+    return [field, withoutEmpty({ Add: { ...first?.Add, ...second?.Add }, Set: { ...first?.Set, ...second?.Set }, Remove })];
+  });
+  return { ...inner, ...withoutEmpty(Object.fromEntries(merged)) };
 }
 
 /** A percentage of a percentage. Consul computes it with 32 bits, which decides how it rounds. */

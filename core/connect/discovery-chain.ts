@@ -6,13 +6,40 @@
  * Each stage but the resolver may be missing. A chain is data under Consul's key names, in which an
  * empty field is absent. discovery-chain-compiler.ts makes it.
  */
-import type { ConfigEntry, EntryKind, Route } from "./config-entries.ts";
-import { routeShape, type StructShape, shapes } from "./entry-schema.ts";
+import type { JsonObject, StringMap } from "../types/json.ts";
+import type { ConfigEntry, EntryKind, LoadBalancer, Route, Split } from "./config-entries.ts";
+import {
+  envoyExtensions,
+  loadBalancer,
+  meshGateway,
+  routeShape,
+  splitShape,
+  subsetShape,
+  transparentProxy,
+} from "./entry-schema.ts";
+import {
+  duration,
+  flag,
+  list,
+  map,
+  nanoseconds,
+  optional,
+  pointer,
+  shown,
+  type StructShape,
+  struct,
+  text,
+} from "./entry-shapes.ts";
 
 export type DiscoveryChain = {
   readonly ServiceName: string;
   readonly Namespace: string;
+  readonly Partition: string;
   readonly Datacenter: string;
+  /** No entry routes, splits or resolves the service. */
+  readonly Default?: true;
+  readonly ServiceMeta?: StringMap;
+  readonly EnvoyExtensions?: readonly JsonObject[];
   /** Identifies the overrides that have changed the chain. */
   readonly CustomizationHash?: string;
   readonly Protocol: string;
@@ -22,17 +49,18 @@ export type DiscoveryChain = {
   readonly Targets: Readonly<Record<string, ChainTarget>>;
 };
 
-export type ChainNode = { readonly Name: string } & (
+export type ChainNode = { readonly Name: string; readonly LoadBalancer?: LoadBalancer } & (
   | { readonly Type: "router"; readonly Routes: readonly { readonly Definition: Route; readonly NextNode: string }[] }
   | { readonly Type: "splitter"; readonly Splits: readonly ChainSplit[] }
   | { readonly Type: "resolver"; readonly Resolver: ChainResolver }
 );
 
 /** `Weight` is a percentage. The next node is always a resolver. */
-export type ChainSplit = { readonly Weight?: number; readonly NextNode: string };
+export type ChainSplit = { readonly Definition: Split; readonly Weight?: number; readonly NextNode: string };
 
 type ChainResolver = {
   readonly ConnectTimeout: string;
+  readonly RequestTimeout?: string;
   /** No entry says anything about resolving the service. */
   readonly Default?: true;
   readonly Target: string;
@@ -45,12 +73,17 @@ export type ChainTarget = {
   readonly Service: string;
   readonly ServiceSubset?: string;
   readonly Namespace: string;
-  readonly Datacenter: string;
+  readonly Partition: string;
+  /** A target has either this or `Peer`. */
+  readonly Datacenter?: string;
+  readonly Peer?: string;
+  readonly ConnectTimeout: string;
+  readonly TransparentProxy?: JsonObject;
   readonly MeshGateway?: { readonly Mode: string };
   readonly Subset?: { readonly Filter?: string; readonly OnlyPassing?: boolean };
   readonly External?: true;
-  readonly SNI: string;
-  readonly Name: string;
+  readonly SNI?: string;
+  readonly Name?: string;
 };
 
 /** The settings of a caller's upstream, which beat those of the entries. */
@@ -64,8 +97,8 @@ export interface ChainRequest {
   readonly service: string;
   /** The datacenter of targets for which no entry names one. */
   readonly compileIn: string;
-  /** The caller's datacenter. Its targets need no mesh gateway. */
-  readonly useIn: string;
+  /** The datacenter of a caller of Consul 1.8, which would take a mesh gateway even within it. */
+  readonly legacyUseIn?: string;
   readonly overrides: ChainOverrides;
 }
 
@@ -77,24 +110,33 @@ export function protocolOf(find: FindEntry, service: string): string {
   return typeof given === "string" && given !== "" ? given.toLowerCase() : "tcp";
 }
 
-const { text, flag, duration, list, map, struct, optional, shown } = shapes;
-
 const nodeShape = struct({
   Type: text,
   Name: text,
-  Routes: list(struct({ Definition: { ...routeShape, isOptional: true }, NextNode: text })),
-  Splits: list(struct({ Weight: { kind: "float32" }, NextNode: text })),
-  Resolver: optional({ ConnectTimeout: duration, Default: flag, Target: text, Failover: optional({ Targets: list(text) }) }),
+  Routes: list(struct({ Definition: pointer(routeShape), NextNode: text })),
+  Splits: list(struct({ Definition: pointer(splitShape), Weight: { kind: "float32" }, NextNode: text })),
+  Resolver: optional({
+    ConnectTimeout: duration,
+    Default: flag,
+    RequestTimeout: nanoseconds,
+    Target: text,
+    Failover: optional({ Targets: list(text) }),
+  }),
+  LoadBalancer: loadBalancer,
 });
 
 const targetShape = struct({
+  ConnectTimeout: duration,
   ID: text,
   Service: text,
   ServiceSubset: text,
   Namespace: text,
+  Partition: text,
   Datacenter: text,
-  MeshGateway: shown(struct({ Mode: text })),
-  Subset: shown(struct({ Filter: text, OnlyPassing: flag })),
+  Peer: text,
+  MeshGateway: meshGateway,
+  Subset: shown(subsetShape),
+  TransparentProxy: transparentProxy,
   External: flag,
   SNI: text,
   Name: text,
@@ -103,12 +145,18 @@ const targetShape = struct({
 export const chainShape: StructShape = struct({
   ServiceName: text,
   Namespace: text,
+  Partition: text,
   Datacenter: text,
   CustomizationHash: text,
+  Default: flag,
   Protocol: text,
+  ServiceMeta: map(text),
+  EnvoyExtensions: envoyExtensions,
   StartNode: text,
   Nodes: map(nodeShape),
   Targets: map(targetShape),
+  AutoVirtualIPs: shown(list(text)),
+  ManualVirtualIPs: shown(list(text)),
 });
 
 export const overridesShape: StructShape = struct({

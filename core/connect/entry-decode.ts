@@ -10,7 +10,8 @@ import { isEmpty, isObject, type Json, type JsonObject } from "../types/json.ts"
 import { sameData } from "../types/same.ts";
 import { freeDepthMax } from "../types/work-limits.ts";
 import type { ConfigEntry, EntryKind } from "./config-entries.ts";
-import { entryShapes, isEntryKind, type Shape, type StructShape, zeroOf } from "./entry-schema.ts";
+import { entryShapes, isEntryKind, omittedKinds } from "./entry-schema.ts";
+import { type Shape, type StructShape, zeroOf } from "./entry-shapes.ts";
 
 /** A "user" writes HCL blocks and mistypes keys. An "agent" may know more fields than this one. */
 type Author = "user" | "agent";
@@ -22,22 +23,13 @@ const minute = 60_000;
 const exactDurationMax = 10 * 24 * 60 * minute;
 const problemsShownMax = 32;
 
-/** Fields for Envoy that came after Consul 1.8. Current clients send them empty, unasked. */
-const laterKeys: ReadonlySet<string> = new Set(
-  `accesslogs balanceinboundconnections defaults destination envoyextensions failoverpolicy hash loadbalancer mode
-   mutualtlsmode namespace partition peer prioritizebylocality ratelimits requestheaders responseheaders sds tls
-   transparentproxy upstreamconfig`.split(/\s+/),
-);
-
 /** Does not check the rules of the kind: see entry-rules.ts. Throws `bad-request`. */
 export function decodeEntry(json: Json, author: Author = "user"): ConfigEntry {
   const kind = entryKindOf(statedKind(json));
-  return { Name: "", ...decodeStruct(entryShapes[kind], json, author), Kind: kind } as ConfigEntry;
-}
-
-/** True for a field that later versions have for Envoy. Those that name the entry do not count. */
-export function isLaterKey(key: string): boolean {
-  return laterKeys.has(folded(key)) && !["namespace", "partition", "peer"].includes(folded(key));
+  if (kind !== "mesh") return { Name: "", ...decodeStruct(entryShapes[kind], json, author), Kind: kind } as ConfigEntry;
+  // The only entry of this kind has no field for its name.
+  const fields = Object.entries(json as JsonObject).filter(([key, value]) => folded(key) !== "name" || value !== kind);
+  return { ...decodeStruct(entryShapes[kind], Object.fromEntries(fields), author), Kind: kind, Name: kind };
 }
 
 /** The kind that an entry claims to have. Throws `bad-request`. */
@@ -50,6 +42,8 @@ export function statedKind(json: Json): string {
 
 /** Throws `bad-request`. */
 export function entryKindOf(kind: string): EntryKind {
+  if (omittedKinds.includes(kind))
+    throw badRequest(`the kind ${kind} is not supported: Proconsul has no cluster peering, API gateways or Enterprise features`);
   if (!isEntryKind(kind)) throw badRequest(`invalid config entry kind: ${kind}`);
   return kind;
 }
@@ -86,6 +80,7 @@ class Decoder {
 
   value(shape: Shape, given: Json, path: string): Json {
     if (given === null) return zeroOf(shape);
+    if (shape.kind === "time") return !this.#isByUser && typeof given === "number" ? given : null;
     if (shape.kind === "any") return this.#free(given, path, 0);
     if (shape.kind === "list") {
       const items = Array.isArray(given) ? given : isObject(given) && isEmpty(given) ? [] : [given];
@@ -111,8 +106,7 @@ class Decoder {
       }
       const shape = fields[name] as Shape;
       const value = this.value(shape, item, prefix + name);
-      const keepsEmpty = shape.kind === "struct" && shape.isOptional;
-      if (value !== zeroOf(shape) && (keepsEmpty || !isEmpty(value))) decoded[name] = value;
+      if (value !== zeroOf(shape) && (shape.isOptional || !isEmpty(value))) decoded[name] = value;
     }
     return decoded;
   }
@@ -178,8 +172,8 @@ function folded(key: string): string {
 
 /** Programs write back the entries that they have read, with their indexes. */
 function asksNothing(key: string, value: Json): boolean {
-  if (key === "createindex" || key === "modifyindex") return true;
-  return value === "default" ? key === "namespace" || key === "partition" : laterKeys.has(key) && isEmpty(value);
+  if (key === "createindex" || key === "modifyindex" || key === "hash") return true;
+  return (key === "namespace" || key === "partition") && (value === "default" || isEmpty(value));
 }
 
 function unknownKey(path: string): string {

@@ -1,15 +1,28 @@
 /** Config entries and their parts as Consul's HTTP API shows them. */
-import { jsonArray, jsonMap, jsonValue } from "../go/json-write.ts";
+import { parseDuration } from "../go/duration.ts";
+import { jsonArray, jsonBytes, jsonMap, jsonValue } from "../go/json-write.ts";
+import { utf8 } from "../types/bytes.ts";
+import { assert } from "../types/errors.ts";
+import type { Millis } from "../types/ids.ts";
 import type { Json, JsonObject } from "../types/json.ts";
-import { type Shape, zeroOf } from "./entry-schema.ts";
+import { type Shape, zeroOf } from "./entry-shapes.ts";
 
 /** `value` is in the stored form. */
 export function shapedJson(shape: Shape, value: Json = zeroOf(shape)): string {
   if (value === null) return "null";
   if (shape.kind === "list") return jsonArray(value as readonly Json[], (item) => shapedJson(shape.of, item));
   if (shape.kind === "map") return jsonMap(value as JsonObject, (item) => shapedJson(shape.of, item));
+  if (shape.kind === "time") return jsonValue(new Date(value as number).toISOString());
+  if (shape.shownAs === "nanoseconds") return String(Math.round(millisOf(value) * 1e6));
+  if (shape.shownAs === "base64") return jsonBytes(utf8(value as string));
   if (shape.kind !== "struct") return jsonValue(value);
   const members = value as JsonObject;
   const shown = Object.entries(shape.fields).filter(([name, field]) => field.isAlwaysShown || members[name] !== undefined);
   return `{${shown.map(([name, field]) => `"${name}":${shapedJson(field, members[name])}`).join(",")}}`;
+}
+
+export function millisOf(storedDuration: Json): Millis {
+  const parsed = parseDuration(storedDuration as string);
+  assert(parsed.kind === "duration", "a stored duration is valid");
+  return parsed.millis;
 }

@@ -1,13 +1,27 @@
 /**
- * The rules that a config entry must keep by itself. Texts and their order are Consul's. Each kind
- * yields its faults, and only the first one is reported.
+ * The rules that a config entry must keep by itself. Each kind yields its faults, and only the
+ * first one is reported. The rules of single fields are part of the shapes in entry-schema.ts.
  */
 import { errorList, goQuote } from "../go/text.ts";
-import { utf8 } from "../types/bytes.ts";
+import { fromBase64, utf8 } from "../types/bytes.ts";
 import { rejected } from "../types/errors.ts";
-import type { Json, StringMap } from "../types/json.ts";
-import { type ConfigEntry, type Listener, type Route, storedName } from "./config-entries.ts";
+import { isEmpty, type Json, type JsonObject, type StringMap, withoutEmpty } from "../types/json.ts";
+import { intentionsBytesMax, intentionsPerDestinationMax } from "../types/work-limits.ts";
+import {
+  type ConfigEntry,
+  type HttpMatch,
+  type Listener,
+  type LoadBalancer,
+  type Route,
+  type Source,
+  storedName,
+  type Target,
+  type Tls,
+  type UpstreamDefaults,
+} from "./config-entries.ts";
 import { decodeEntry, isStored } from "./entry-decode.ts";
+import { entryShapes } from "./entry-schema.ts";
+import type { Shape } from "./entry-shapes.ts";
 
 type Faults = Generator<string, void, undefined>;
 
@@ -18,6 +32,7 @@ const nameLengthMax = 512;
 /** Each mention of a service multiplies its instances, and each wildcard the whole catalog. */
 const mentionsMax = 64;
 const metaMax = { pairs: 64, keyBytes: 128, valueBytes: 512 } as const;
+const usualClockSkewSeconds = 30;
 const labelLengthMax = 63;
 const hostLengthMax = 255;
 
@@ -39,37 +54,71 @@ export function checkedEntry(decoded: ConfigEntry): ConfigEntry {
  * a few entries that they refuse.
  */
 export function isStoredEntry(entry: unknown): boolean {
-  if (!isStored(entry, decodeEntry)) return false;
+  if (!isStored(entry, decodeEntry) || entry.Kind === "service-intentions") return false;
   const holders = "Listeners" in entry ? (entry.Listeners ?? []) : "Services" in entry ? [entry] : [];
   return holders.every(({ Services = [] }) => Services.every(({ Name }) => Name !== undefined));
 }
 
 function normalised(entry: ConfigEntry): ConfigEntry {
-  if (entry.Kind === "service-defaults" && entry.Protocol) return { ...entry, Protocol: entry.Protocol.toLowerCase() };
-  if (entry.Kind === "service-router" && entry.Routes) return { ...entry, Routes: entry.Routes.map(normalisedRoute) };
+  if (entry.Kind === "service-defaults") return normalisedDefaults(entry);
+  if (entry.Kind === "jwt-provider") return { ClockSkewSeconds: usualClockSkewSeconds, ...entry };
+  if (entry.Kind === "service-intentions" && entry.Sources) return { ...entry, Sources: entry.Sources.map(normalisedSource) };
+  if (entry.Kind === "service-router" && entry.Routes)
+    return {
+      ...entry,
+      Routes: entry.Routes.map((route) => (route.Match ? { ...route, Match: upperMethods(route.Match) } : route)),
+    };
   if (entry.Kind === "ingress-gateway" && entry.Listeners)
     return { ...entry, Listeners: entry.Listeners.map((each) => ({ ...each, Protocol: each.Protocol?.toLowerCase() ?? "tcp" })) };
   return { ...entry, Name: storedName(entry.Kind, entry.Name) };
 }
 
-/** Consul fills in the namespace only for a route with methods. */
-function normalisedRoute(route: Route): Route {
-  const match = route.Match?.HTTP;
-  if (match?.Methods === undefined) return route;
-  return {
-    Match: { HTTP: { ...match, Methods: match.Methods.map((method) => method.toUpperCase()) } },
-    ...(route.Destination && { Destination: { Namespace: "default", ...route.Destination } }),
+function normalisedDefaults(entry: ConfigEntry<"service-defaults">): ConfigEntry {
+  const lowered = <Holder extends UpstreamDefaults>(holder: Holder): Holder =>
+    holder.Protocol ? { ...holder, Protocol: holder.Protocol.toLowerCase() } : holder;
+  const upstream = ({ ConnectTimeoutMs = 0, ...others }: UpstreamDefaults) =>
+    lowered({ ...others, ...(ConnectTimeoutMs > 0 && { ConnectTimeoutMs }) });
+  const { Defaults, Overrides } = entry.UpstreamConfig ?? {};
+  const UpstreamConfig = {
+    ...(Defaults && { Defaults: upstream(Defaults) }),
+    ...(Overrides && { Overrides: Overrides.map(upstream) }),
   };
+  return lowered({ ...entry, ...(entry.UpstreamConfig && { UpstreamConfig }) });
+}
+
+/** As in Consul, an intention loses its ID when it is written as part of an entry. */
+function normalisedSource(source: Source): Source {
+  const named = (name = "") => (name === "default" ? "" : name);
+  return withoutEmpty({
+    ...source,
+    Namespace: named(source.Namespace),
+    Partition: named(source.Partition),
+    Permissions: (source.Permissions ?? []).map(upperMethods),
+    LegacyID: "",
+    LegacyCreateTime: 0,
+    LegacyUpdateTime: 0,
+  });
+}
+
+function upperMethods<Holder extends { readonly HTTP?: HttpMatch }>(holder: Holder): Holder {
+  const Methods = holder.HTTP?.Methods?.map((method) => method.toUpperCase());
+  return Methods ? { ...holder, HTTP: { ...holder.HTTP, Methods } } : holder;
 }
 
 function* faultsOf(entry: ConfigEntry): Faults {
-  if (entry.Name === "") yield entry.Kind === "service-defaults" ? "serviceName is required" : "Name is required";
-  if (JSON.stringify(entry).length > entryLengthMax) yield `A config entry may have at most ${entryLengthMax} characters as JSON`;
+  if (entry.Name === "") yield "Name is required";
+  if (entry.Kind === "service-intentions") yield* intentionsSizeFaults(entry);
+  else if (JSON.stringify(entry).length > entryLengthMax)
+    yield `A config entry may have at most ${entryLengthMax} characters as JSON`;
   if (entry.Name.length > nameLengthMax) yield `Name may have at most ${nameLengthMax} characters`;
   if (JSON.stringify(statedProtocol(entry) ?? "").length > nameLengthMax)
     yield "Protocol is too long; use tcp, http, http2 or grpc";
   const ofMeta = [...metaFaults(entry.Meta ?? {})];
   if (ofMeta.length > 0) yield errorList(ofMeta);
+  yield* fieldFaults(entryShapes[entry.Kind], entry, "");
+  if (entry.Kind === "mesh") for (const tls of Object.values(entry.TLS ?? {})) yield* tlsFaults(tls);
+  if (entry.Kind === "proxy-defaults") yield* accessLogFaults(entry.AccessLogs ?? {});
+  if (entry.Kind === "service-defaults") yield* defaultsFaults(entry);
   if (entry.Kind === "service-router")
     for (const [at, route] of (entry.Routes ?? []).entries())
       for (const fault of routeFaults(route)) yield `Route[${at}] ${fault}`;
@@ -77,6 +126,98 @@ function* faultsOf(entry: ConfigEntry): Faults {
   if (entry.Kind === "service-resolver") yield* resolverFaults(entry);
   if (entry.Kind === "ingress-gateway") yield* ingressFaults(entry);
   if (entry.Kind === "terminating-gateway") yield* terminatingFaults(entry);
+  if (entry.Kind === "jwt-provider") yield* providerFaults(entry);
+  if (entry.Kind === "service-intentions") yield* intentionsFaults(entry);
+}
+
+/** The rules that a shape states. */
+function* fieldFaults(shape: Shape, value: Json | undefined, path: string): Faults {
+  if (value === undefined || value === null) {
+    if (shape.demand === "required") yield `${path} is required`;
+    return;
+  }
+  if (shape.demand === "enterprise" && !isEmpty(value)) yield `${path} is a feature of Consul Enterprise; leave it out`;
+  if (shape.choices?.includes(value as string) === false)
+    yield `${path} must be one of ${shape.choices.join(", ")}, not ${goQuote(value as string)}`;
+  if (shape.max !== undefined && String(value).startsWith("-")) yield `${path} must not be negative`;
+  if (shape.max !== undefined && Number(value) > shape.max) yield `${path} must be at most ${shape.max}`;
+  if (shape.kind === "list" || shape.kind === "map")
+    for (const [key, item] of Object.entries(value)) yield* fieldFaults(shape.of, item, `${path}[${key}]`);
+  if (shape.kind !== "struct") return;
+  const members = value as JsonObject;
+  for (const [name, field] of Object.entries(shape.fields))
+    yield* fieldFaults(field, members[name], path ? `${path}.${name}` : name);
+  if (shape.alternatives && shape.alternatives.filter((name) => name in members).length !== 1)
+    yield `${path} must have exactly one of ${shape.alternatives.join(", ")}`;
+}
+
+function* accessLogFaults({ Type, Path, JSONFormat, TextFormat }: JsonObject): Faults {
+  if ((Type === "file") !== (Path !== undefined)) yield 'AccessLogs must have a Path if, and only if, its Type is "file"';
+  if (JSONFormat && TextFormat) yield "AccessLogs cannot have both JSONFormat and TextFormat";
+  try {
+    JSON.parse(String(JSONFormat ?? 0));
+  } catch {
+    yield "AccessLogs.JSONFormat must be JSON";
+  }
+}
+
+function* defaultsFaults({ Name, UpstreamConfig, Destination }: ConfigEntry<"service-defaults">): Faults {
+  if (Name === "*") yield "Name must be that of a service, not a wildcard. Use proxy-defaults";
+  if (UpstreamConfig && Destination) yield "UpstreamConfig and Destination cannot both be set";
+  if (UpstreamConfig?.Defaults?.Name) yield "UpstreamConfig.Defaults must have no Name";
+  for (const [at, { Name = "*" }] of (UpstreamConfig?.Overrides ?? []).entries())
+    if (Name === "*") yield `UpstreamConfig.Overrides[${at}].Name must be that of a service`;
+  const isRepeated = repeats();
+  for (const address of Destination?.Addresses ?? []) {
+    if (isRepeated(address) || address.includes("*"))
+      yield `Destination.Addresses has a wildcard or a duplicate: ${goQuote(address)}`;
+    yield* hostFaults(address);
+  }
+}
+
+function* tlsFaults({ TLSMinVersion = "", TLSMaxVersion = "", CipherSuites = [] }: Tls = {}): Faults {
+  if (TLSMaxVersion.startsWith("TLSv") && TLSMinVersion.startsWith("TLSv") && TLSMaxVersion < TLSMinVersion)
+    yield "TLSMaxVersion must not be lower than TLSMinVersion";
+  if (CipherSuites.length > 0 && TLSMinVersion === "TLSv1_3") yield "CipherSuites apply only to TLS 1.2 and earlier";
+  for (const suite of CipherSuites)
+    if (!/^TLS_(ECDHE_(ECDSA|RSA)|RSA)_WITH_(AES_(128|256)_(CBC_SHA|GCM_SHA(256|384))|CHACHA20_POLY1305_SHA256)$/.test(suite))
+      yield `CipherSuites has ${goQuote(suite)}, which Envoy does not support`;
+}
+
+function* providerFaults({ JSONWebKeySet: { Local, Remote } = {} }: ConfigEntry<"jwt-provider">): Faults {
+  if (!("bytes" in fromBase64(Local?.JWKS ?? ""))) yield "JSONWebKeySet.Local.JWKS must be Base64";
+  if (Remote && !/^([a-z][\w+.-]*:|\/)/i.test(Remote.URI ?? "")) yield "JSONWebKeySet.Remote.URI must be a URI";
+}
+
+/** The entry is stored as one row for each source, and each row has the entry's other fields. */
+export function* intentionsSizeFaults({ Sources = [], ...shared }: ConfigEntry<"service-intentions">): Faults {
+  if (Sources.length > intentionsPerDestinationMax) yield tooManySources;
+  if (JSON.stringify(Sources).length + Sources.length * JSON.stringify(shared).length > intentionsBytesMax)
+    yield `The entry is larger than ${intentionsBytesMax} bytes. Its Name, Meta and JWT count once for each source`;
+}
+
+export const tooManySources = `A destination may have at most ${intentionsPerDestinationMax} intentions. Use the source "*"`;
+
+function* intentionsFaults({ Name, Sources = [] }: ConfigEntry<"service-intentions">): Faults {
+  const partial = "wildcard character '*' cannot be used with partial values";
+  if (Name !== "*" && Name.includes("*")) yield `Name: ${partial}`;
+  if (Sources.length === 0) yield "At least one source is required";
+  const isRepeated = repeats();
+  for (const [at, { Name: source = "", Peer = "", Action, Permissions, Description = "", LegacyMeta }] of Sources.entries()) {
+    const where = `Sources[${at}]`;
+    if (source !== "*" && source.includes("*")) yield `${where}.Name: ${partial}`;
+    if (Peer.includes("*")) yield `${where}.Peer cannot have a wildcard`;
+    for (const [field, text] of Object.entries({ Name: source, Peer, Description }))
+      if (utf8(text).length > metaMax.valueBytes) yield `${where}.${field} exceeds maximum length ${metaMax.valueBytes}`;
+    if (LegacyMeta) yield `${where}.LegacyMeta must be omitted`;
+    if (!Action && !Permissions) yield `${where}.Action must be set to 'allow' or 'deny'`;
+    if (Action && Permissions) yield `${where}.Action must be omitted if Permissions are specified`;
+    if (Name === "*" && Permissions) yield `${where}.Permissions cannot be specified on intentions with wildcarded destinations`;
+    for (const [index, { HTTP = {} }] of (Permissions ?? []).entries())
+      for (const fault of isEmpty(HTTP) ? ["should not be empty"] : matchFaults(HTTP))
+        yield `${where}.Permissions[${index}].HTTP ${fault}`;
+    if (isRepeated(JSON.stringify([source, Peer]))) yield `${where} defines ${goQuote(source)} more than once`;
+  }
 }
 
 function statedProtocol(entry: ConfigEntry): Json | undefined {
@@ -84,7 +225,7 @@ function statedProtocol(entry: ConfigEntry): Json | undefined {
   return entry.Kind === "service-defaults" ? entry.Protocol : undefined;
 }
 
-function* metaFaults(meta: StringMap): Faults {
+export function* metaFaults(meta: StringMap): Faults {
   const { pairs, keyBytes, valueBytes } = metaMax;
   if (Object.keys(meta).length > pairs) yield `Meta exceeds maximum element count ${pairs}`;
   for (const [key, value] of Object.entries(meta).slice(0, pairs)) {
@@ -93,22 +234,19 @@ function* metaFaults(meta: StringMap): Faults {
   }
 }
 
-function* routeFaults({ Match, Destination }: Route): Faults {
-  const { PathExact, PathPrefix, PathRegex, Header = [], QueryParam = [], Methods = [] } = Match?.HTTP ?? {};
+function* routeFaults({ Match: { HTTP = {} } = {}, Destination }: Route): Faults {
+  yield* matchFaults(HTTP);
+  if (Destination?.PrefixRewrite && !HTTP.PathExact && !HTTP.PathPrefix)
+    yield "cannot make use of PrefixRewrite without configuring either PathExact or PathPrefix";
+}
+
+function* matchFaults({ PathExact, PathPrefix, PathRegex, Methods = [] }: HttpMatch): Faults {
   for (const [field, path] of Object.entries({ PathExact, PathPrefix }))
     if (path?.startsWith("/") === false) yield `${field} doesn't start with '/': ${goQuote(path)}`;
   if ([PathExact, PathPrefix, PathRegex].filter(Boolean).length > 1)
     yield "should only contain at most one of PathExact, PathPrefix, or PathRegex";
-  for (const [field, matches] of Object.entries({ Header, QueryParam }))
-    for (const [at, { Name, Invert: _, ...tests }] of matches.entries()) {
-      if (!Name) yield `${field}[${at}] missing required Name field`;
-      if (Object.keys(tests).length !== 1)
-        yield `${field}[${at}] should only contain one of Present, Exact, ${field === "Header" ? "Prefix, Suffix, " : ""}or Regex`;
-    }
   const method = Methods.find(repeats());
   if (method !== undefined) yield `Methods contains ${goQuote(method)} more than once`;
-  if (Destination?.PrefixRewrite && !PathExact && !PathPrefix)
-    yield "cannot make use of PrefixRewrite without configuring either PathExact or PathPrefix";
 }
 
 function* splitterFaults({ Name, Splits = [] }: ConfigEntry<"service-splitter">): Faults {
@@ -125,7 +263,7 @@ function* splitterFaults({ Name, Splits = [] }: ConfigEntry<"service-splitter">)
 }
 
 function* resolverFaults(entry: ConfigEntry<"service-resolver">): Faults {
-  const { Name, Subsets = {}, DefaultSubset = "", Redirect, Failover, ConnectTimeout } = entry;
+  const { Name, Subsets = {}, DefaultSubset = "", Redirect, Failover } = entry;
   const isUnknown = (subset: string) => subset !== "" && !Object.hasOwn(Subsets, subset);
   for (const subset of Object.keys(Subsets)) yield* subsetFaults(subset);
   if (isUnknown(DefaultSubset)) yield `DefaultSubset ${goQuote(DefaultSubset)} is not a valid subset`;
@@ -133,21 +271,49 @@ function* resolverFaults(entry: ConfigEntry<"service-resolver">): Faults {
     const { Service, ServiceSubset = "" } = Redirect;
     if (Failover !== undefined) yield "Redirect and Failover cannot both be set";
     if (Object.keys(Redirect).length === 0) yield "Redirect is empty";
-    for (const field of ["ServiceSubset", "Namespace"] as const)
+    yield* peerFaults("Redirect", Redirect);
+    for (const field of ["ServiceSubset", "Namespace", "Partition", "Peer"] as const)
       if (Redirect[field] && !Service) yield `Redirect.${field} defined without Redirect.Service`;
     if (Service === Name && isUnknown(ServiceSubset))
       yield `Redirect.ServiceSubset ${goQuote(ServiceSubset)} is not a valid subset of ${goQuote(Name)}`;
   }
   for (const [subset, failover] of Object.entries(Failover ?? {})) {
-    const { Service = "", ServiceSubset = "", Datacenters = [] } = failover;
+    const { Service = "", ServiceSubset = "", Datacenters = [], Targets } = failover;
     const where = `Bad Failover[${goQuote(subset)}]`;
     if (subset !== "*" && !Object.hasOwn(Subsets, subset)) yield `${where}: not a valid subset`;
-    if (Object.keys(failover).length === 0) yield `${where} one of Service, ServiceSubset, Namespace, or Datacenters is required`;
+    if (Object.keys(failover).length === 0)
+      yield `${where} one of Service, ServiceSubset, Namespace, Targets, or Datacenters is required`;
     if ((Service || Name) === Name && isUnknown(ServiceSubset))
       yield `${where}.ServiceSubset ${goQuote(ServiceSubset)} is not a valid subset of ${goQuote(Service)}`;
     if (Datacenters.includes("")) yield `${where}.Datacenters: found empty datacenter`;
+    if (Targets && (Service || ServiceSubset || Datacenters.length > 0))
+      yield `${where}: Targets cannot be set with Service, ServiceSubset or Datacenters`;
+    for (const [at, target] of (Targets ?? []).entries()) {
+      yield* peerFaults(`${where}.Targets[${at}]`, target);
+      if ((target.Service ?? Name) === Name && isUnknown(target.ServiceSubset ?? ""))
+        yield `${where}.Targets[${at}].ServiceSubset is not a valid subset of ${goQuote(Name)}`;
+    }
   }
-  if (ConnectTimeout?.startsWith("-")) yield `Bad ConnectTimeout '${ConnectTimeout}', must be >= 0`;
+  for (const fault of balancerFaults(entry.LoadBalancer)) yield `LoadBalancer.${fault}`;
+}
+
+function* peerFaults(where: string, { Peer, ServiceSubset, Partition, Datacenter }: Target): Faults {
+  if (Peer && (ServiceSubset || Partition || Datacenter))
+    yield `${where}.Peer cannot be set with ServiceSubset, Partition or Datacenter`;
+}
+
+function* balancerFaults(balancer: LoadBalancer = {}): Faults {
+  const needs = { RingHashConfig: ["ring_hash"], LeastRequestConfig: ["least_request"], HashPolicies: ["ring_hash", "maglev"] };
+  for (const [field, policies] of Object.entries(needs))
+    if (field in balancer && !policies.includes(balancer.Policy ?? ""))
+      yield `${field} needs the Policy ${policies.join(" or ")}`;
+  for (const [at, { Field, FieldValue, SourceIP, CookieConfig }] of (balancer.HashPolicies ?? []).entries()) {
+    const where = `HashPolicies[${at}]`;
+    if (!Field !== !FieldValue || (Field && SourceIP)) yield `${where} must have either Field and FieldValue, or SourceIP`;
+    if (CookieConfig && Field !== "cookie") yield `${where}.CookieConfig needs the Field cookie`;
+    const { Session, TTL } = (CookieConfig ?? {}) as JsonObject;
+    if (Session && TTL) yield `${where}.CookieConfig cannot have both Session and TTL`;
+  }
 }
 
 /** The name of a subset becomes a label in a TLS server name. */
@@ -160,6 +326,7 @@ function* subsetFaults(name: string): Faults {
 }
 
 function* ingressFaults({ Listeners = [], TLS }: ConfigEntry<"ingress-gateway">): Faults {
+  yield* tlsFaults(TLS);
   const isRepeated = repeats();
   for (const listener of Listeners) {
     const { Port = 0, Protocol = "", Services = [] } = listener;
@@ -167,10 +334,10 @@ function* ingressFaults({ Listeners = [], TLS }: ConfigEntry<"ingress-gateway">)
     if (!["tcp", "http", "http2", "grpc"].includes(Protocol))
       yield `protocol must be 'tcp', 'http', 'http2', or 'grpc'. '${Protocol}' is an unsupported protocol`;
     if (Services.length === 0) yield `No service declared for listener with port ${Port}`;
-    for (const fault of listenerFaults(listener)) yield `${fault} (listener on port ${Port})`;
+    for (const fault of listenerFaults(listener, TLS)) yield `${fault} (listener on port ${Port})`;
     for (const host of Services.flatMap(({ Hosts = [] }) => Hosts)) {
       if (host !== "*") yield* hostFaults(host);
-      else if (TLS?.Enabled)
+      else if (TLS?.Enabled || listener.TLS?.Enabled)
         yield "Host '*' is not allowed when TLS is enabled, all hosts must be valid DNS records to add as a DNSSAN";
     }
   }
@@ -182,10 +349,18 @@ function* ingressFaults({ Listeners = [], TLS }: ConfigEntry<"ingress-gateway">)
   }
 }
 
-function* listenerFaults({ Protocol, Services = [] }: Listener): Faults {
-  if (Protocol !== "http" && Services.length > 1) yield "Multiple services per listener are only supported for protocol = 'http'";
-  const isRepeated = repeats();
-  for (const { Name, Hosts } of Services) {
+function* listenerFaults({ Protocol, Services = [], TLS }: Listener, ofGateway: Tls | undefined): Faults {
+  if (Protocol === "tcp" && Services.length > 1) yield "Multiple services per listener are only supported for L7 protocols";
+  yield* tlsFaults(TLS);
+  const sds = { ...ofGateway?.SDS, ...TLS?.SDS };
+  const [isRepeated, isNamedAgain] = [repeats(), repeats()];
+  for (const { Name, Hosts, TLS: own, RequestHeaders = {}, ResponseHeaders = {} } of Services) {
+    const { ClusterName, CertResource } = { ...sds, ...own?.SDS };
+    if (!ClusterName !== !CertResource) yield "TLS.SDS needs both a ClusterName and a CertResource";
+    if (own?.SDS && !Hosts) yield "A service with TLS.SDS needs Hosts";
+    if (Protocol === "tcp" && !(isEmpty(RequestHeaders) && isEmpty(ResponseHeaders)))
+      yield "Headers can be changed only for L7 protocols";
+    if (isNamedAgain(Name)) yield `Service ${goQuote(Name)} cannot be added multiple times`;
     if (Protocol === "tcp" && Name === "*") yield "Wildcard service name is only valid for protocol = 'http'";
     if (Protocol === "tcp" && Hosts) yield "Associating hosts to a service is not supported for the tcp protocol";
     if (!Name) yield "Service name cannot be blank";

@@ -1,126 +1,341 @@
-/**
- * The fields of each kind of config entry, in the order of Consul's JSON. Decoding, JSON, the wire,
- * filters and the check of snapshots all follow these shapes.
- */
+/** The fields of each kind of config entry in Consul 1.21, in the order of its JSON. */
 import type { EntryKind } from "./config-entries.ts";
-
-export type Shape = (
-  | { readonly kind: "string" | "bool" | "int" | "uint32" | "duration" | "any" }
-  /** A percentage with two decimals. */
-  | { readonly kind: "float32" }
-  | { readonly kind: "list" | "map"; readonly of: Shape }
-  | StructShape
-) & {
-  /** JSON has the field even if it is empty. */
-  readonly isAlwaysShown?: true;
-};
-
-export interface StructShape {
-  readonly kind: "struct";
-  readonly fields: Readonly<Record<string, Shape>>;
-  /** The struct may be absent, which differs from being empty. */
-  readonly isOptional?: true;
-}
-
-const text: Shape = { kind: "string" };
-const flag: Shape = { kind: "bool" };
-const port: Shape = { kind: "int" };
-const count: Shape = { kind: "uint32" };
-const duration: Shape = { kind: "duration" };
-const list = (of: Shape): Shape => ({ kind: "list", of });
-const map = (of: Shape): Shape => ({ kind: "map", of });
-const struct = (fields: StructShape["fields"]): StructShape => ({ kind: "struct", fields });
-const optional = (fields: StructShape["fields"]): Shape => ({ ...struct(fields), isOptional: true });
-const shown = (shape: Shape): Shape => ({ ...shape, isAlwaysShown: true });
-
-/** The parts of shapes, for data that is derived from entries. */
-export const shapes = { text, flag, port, duration, list, map, struct, optional, shown };
+import {
+  choice,
+  count,
+  duration,
+  either,
+  enterprise,
+  flag,
+  int,
+  list,
+  map,
+  nanoseconds,
+  optional,
+  pointer,
+  required,
+  type Shape,
+  shown,
+  type StructShape,
+  struct,
+  text,
+  unsigned,
+} from "./entry-shapes.ts";
 
 const head = { Kind: shown(text), Name: shown(text) };
 const meta = { Meta: map(text) };
-const destination = { Service: text, ServiceSubset: text, Namespace: text };
+const texts = list(text);
 const freeForm = map({ kind: "any" });
+const needed = required(text);
+const destination = { Service: text, ServiceSubset: text, Namespace: text, Partition: text };
+const paths = { PathExact: text, PathPrefix: text, PathRegex: text };
+const methods = list(choice("GET HEAD POST PUT PATCH DELETE CONNECT OPTIONS TRACE"));
+const headerChanges = optional({ Add: map(text), Set: map(text), Remove: texts });
+const headers = { RequestHeaders: headerChanges, ResponseHeaders: headerChanges };
+const tlsVersion = choice("TLS_AUTO TLSv1_0 TLSv1_1 TLSv1_2 TLSv1_3");
+const tlsVersions = { TLSMinVersion: tlsVersion, TLSMaxVersion: tlsVersion, CipherSuites: texts };
 
-const exposedPath = struct({ ListenerPort: port, Path: text, LocalPathPort: port, Protocol: text, ParsedFromCheck: shown(flag) });
+// ---- Defaults
+
+export const meshGateway: Shape = shown(struct({ Mode: text }));
+export const transparentProxy: Shape = shown(struct({ OutboundListenerPort: int, DialedDirectly: flag }));
+const exposedPath = struct({ ListenerPort: int, Path: text, LocalPathPort: int, Protocol: text, ParsedFromCheck: flag });
 const defaults = {
-  MeshGateway: shown(struct({ Mode: text })),
+  Mode: text,
+  TransparentProxy: transparentProxy,
+  MutualTLSMode: choice("strict permissive"),
+  MeshGateway: meshGateway,
   Expose: shown(struct({ Checks: flag, Paths: list(exposedPath) })),
 };
-
-const httpMatch = optional({
-  PathExact: text,
-  PathPrefix: text,
-  PathRegex: text,
-  Header: list(struct({ Name: shown(text), Present: flag, Exact: text, Prefix: text, Suffix: text, Regex: text, Invert: flag })),
-  QueryParam: list(struct({ Name: shown(text), Present: flag, Exact: text, Regex: text })),
-  Methods: list(text),
+const accessLogs = shown(
+  struct({
+    Enabled: flag,
+    DisableListenerLogs: flag,
+    Type: choice("file stderr stdout"),
+    Path: text,
+    JSONFormat: text,
+    TextFormat: text,
+  }),
+);
+const extensionName = choice(
+  "builtin/aws/lambda builtin/ext-authz builtin/lua builtin/otel-access-logging builtin/property-override builtin/wasm",
+);
+export const envoyExtensions: Shape = list(
+  struct({
+    Name: shown(required(extensionName)),
+    Required: shown(flag),
+    Arguments: shown(freeForm),
+    ConsulVersion: shown(text),
+    EnvoyVersion: shown(text),
+  }),
+);
+const failoverPolicy = enterprise(optional({ Mode: text, Regions: texts }));
+const locality = { PrioritizeByLocality: enterprise(optional({ Mode: text })) };
+const balance = choice("exact_balance");
+const limits = (limit: Shape) => ({ MaxConnections: limit, MaxPendingRequests: limit, MaxConcurrentRequests: limit });
+const percentage = pointer(unsigned(count, 100));
+const passiveHealthCheck = optional({
+  Interval: unsigned(nanoseconds),
+  MaxFailures: count,
+  EnforcingConsecutive5xx: percentage,
+  MaxEjectionPercent: percentage,
+  BaseEjectionTime: pointer(unsigned(nanoseconds)),
 });
+export const upstreamShape: StructShape = struct({
+  Name: text,
+  Peer: shown(text),
+  EnvoyListenerJSON: text,
+  EnvoyClusterJSON: text,
+  Protocol: text,
+  ConnectTimeoutMs: int,
+  Limits: optional(limits(pointer(unsigned(int)))),
+  PassiveHealthCheck: passiveHealthCheck,
+  MeshGateway: meshGateway,
+  BalanceOutboundConnections: balance,
+});
+const externalDestination = { Addresses: required(texts), Port: required(unsigned(int, 65535)) };
+const rate = { RequestsPerSecond: int, RequestsMaxBurst: int };
+
+// ---- Routing
+
+const valueTests = { Present: flag, Exact: text, Prefix: text, Suffix: text, Regex: text };
+const retryCondition = choice(`5xx gateway-error reset connect-failure envoy-ratelimited retriable-4xx refused-stream
+  cancelled deadline-exceeded internal resource-exhausted unavailable`);
 
 export const routeShape: StructShape = struct({
-  Match: optional({ HTTP: httpMatch }),
+  Match: optional({
+    HTTP: optional({
+      ...paths,
+      CaseInsensitive: flag,
+      Header: list(either(valueTests, { Name: shown(needed), Invert: flag })),
+      QueryParam: list(either({ Present: flag, Exact: text, Regex: text }, { Name: shown(needed) })),
+      Methods: methods,
+    }),
+  }),
   Destination: optional({
     RequestTimeout: duration,
+    IdleTimeout: duration,
     ...destination,
     PrefixRewrite: text,
     NumRetries: count,
     RetryOnConnectFailure: flag,
+    RetryOn: list(retryCondition),
     RetryOnStatusCodes: list(count),
+    ...headers,
   }),
 });
 
-const split = struct({ Weight: shown({ kind: "float32" }), ...destination });
-const ingressService = struct({ Name: shown(text), Hosts: shown(list(text)), ...meta });
-const listener = struct({ Port: shown(port), Protocol: shown(text), Services: shown(list(ingressService)) });
-const linkedService = struct({ Name: text, CAFile: text, CertFile: text, KeyFile: text, SNI: text });
+export const splitShape: StructShape = struct({ Weight: shown({ kind: "float32" }), ...destination, ...headers });
+export const subsetShape: StructShape = struct({ Filter: text, OnlyPassing: flag });
+const target = { ...destination, Datacenter: text, Peer: text };
+const samenessGroup = { SamenessGroup: enterprise(text) };
+const failover = struct({
+  Service: text,
+  ServiceSubset: text,
+  Namespace: text,
+  Datacenters: texts,
+  Targets: list(struct(target)),
+  Policy: failoverPolicy,
+  ...samenessGroup,
+});
+const hashPolicy = struct({
+  Field: choice("header cookie query_parameter"),
+  FieldValue: text,
+  CookieConfig: optional({ Session: flag, TTL: nanoseconds, Path: text }),
+  SourceIP: flag,
+  Terminal: flag,
+});
+export const loadBalancer: Shape = optional({
+  Policy: choice("random round_robin least_request ring_hash maglev"),
+  RingHashConfig: optional({ MinimumRingSize: count, MaximumRingSize: count }),
+  LeastRequestConfig: optional({ ChoiceCount: count }),
+  HashPolicies: list(hashPolicy),
+});
+
+// ---- Gateways
+
+const sds = { SDS: optional({ ClusterName: text, CertResource: text }) };
+const gatewayTls = struct({ Enabled: shown(flag), ...sds, ...tlsVersions });
+const ingressLimits = { ...limits(count), PassiveHealthCheck: passiveHealthCheck };
+const ingressService = struct({
+  Name: shown(text),
+  Hosts: shown(texts),
+  TLS: optional(sds),
+  ...headers,
+  ...ingressLimits,
+  ...meta,
+});
+const listener = struct({
+  Port: shown(int),
+  Protocol: shown(text),
+  TLS: pointer(gatewayTls),
+  Services: shown(list(ingressService)),
+});
+const linkedService = struct({
+  Name: text,
+  CAFile: text,
+  CertFile: text,
+  KeyFile: text,
+  SNI: text,
+  DisableAutoHostRewrite: flag,
+});
+
+// ---- The mesh, and who may call whom
+
+const requestNormalization = optional({
+  InsecureDisablePathNormalization: shown(flag),
+  MergeSlashes: shown(flag),
+  PathWithEscapedSlashesAction: shown(
+    choice("IMPLEMENTATION_SPECIFIC_DEFAULT KEEP_UNCHANGED REJECT_REQUEST UNESCAPE_AND_REDIRECT UNESCAPE_AND_FORWARD"),
+  ),
+  HeadersWithUnderscoresAction: shown(choice("ALLOW REJECT_REQUEST DROP_HEADER")),
+});
+
+const trustedCa = either({
+  Filename: text,
+  EnvironmentVariable: text,
+  InlineString: text,
+  InlineBytes: { ...text, shownAs: "base64" },
+});
+const keySetCluster = optional({
+  DiscoveryType: choice("STRICT_DNS STATIC LOGICAL_DNS EDS ORIGINAL_DST"),
+  TLSCertificates: pointer(
+    either({
+      CaCertificateProviderInstance: optional({ InstanceName: text, CertificateName: text }),
+      TrustedCA: pointer(trustedCa),
+    }),
+  ),
+  ConnectTimeout: nanoseconds,
+});
+const keySet = either({
+  Local: pointer(either({ JWKS: text, Filename: text })),
+  Remote: optional({
+    URI: needed,
+    RequestTimeoutMs: int,
+    CacheDuration: nanoseconds,
+    FetchAsynchronously: flag,
+    UseSNI: flag,
+    RetryPolicy: optional({
+      NumRetries: int,
+      RetryPolicyBackOff: optional({ BaseInterval: nanoseconds, MaxInterval: nanoseconds }),
+    }),
+    JWKSCluster: keySetCluster,
+  }),
+});
+const tokenLocation = either({
+  Header: optional({ Name: needed, ValuePrefix: text, Forward: flag }),
+  QueryParam: optional({ Name: needed }),
+  Cookie: optional({ Name: needed }),
+});
+
+const action = choice("allow deny");
+const jwt = optional({ Providers: list(struct({ Name: needed, VerifyClaims: list(struct({ Path: texts, Value: text })) })) });
+const headerRule = either({ ...valueTests, Contains: text }, { Name: shown(needed), Invert: flag, IgnoreCase: flag });
+const requestRule = optional({ ...paths, Header: list(headerRule), Methods: methods });
+const permissions = list(struct({ Action: required(action), HTTP: required(requestRule), JWT: jwt }));
+
+/** The parts of an intention that only a proxy for HTTP can obey. */
+export const requestRulesShape: StructShape = struct({ Permissions: permissions, JWT: jwt });
+
+const intentionSource = struct({
+  Name: needed,
+  Namespace: enterprise(text),
+  Partition: enterprise(text),
+  Action: action,
+  Permissions: permissions,
+  Precedence: count,
+  LegacyID: text,
+  Type: choice("consul"),
+  Description: text,
+  LegacyMeta: map(text),
+  LegacyCreateTime: { kind: "time" },
+  LegacyUpdateTime: { kind: "time" },
+  Peer: text,
+  ...samenessGroup,
+});
 
 /** An entry depends only on entries of its own kind and of earlier kinds. */
 export const entryShapes: Readonly<Record<EntryKind, StructShape>> = {
-  "proxy-defaults": struct({ ...head, Config: shown(freeForm), ...defaults, ...meta }),
-  "service-defaults": struct({ ...head, Protocol: shown(text), ...defaults, ExternalSNI: text, ...meta }),
-  "service-resolver": struct({
-    ConnectTimeout: duration,
-    ...head,
-    DefaultSubset: text,
-    Subsets: map(struct({ Filter: text, OnlyPassing: flag })),
-    Redirect: optional({ ...destination, Datacenter: text }),
-    Failover: map(struct({ ...destination, Datacenters: list(text) })),
+  mesh: struct({
+    Kind: head.Kind,
+    TransparentProxy: shown(struct({ MeshDestinationsOnly: shown(flag) })),
+    AllowEnablingPermissiveMutualTLS: flag,
+    ValidateClusters: flag,
+    TLS: optional({ Incoming: optional(tlsVersions), Outgoing: optional(tlsVersions) }),
+    HTTP: optional({
+      SanitizeXForwardedClientCert: shown(flag),
+      Incoming: optional({ RequestNormalization: requestNormalization }),
+    }),
+    Peering: optional({ PeerThroughMeshGateways: shown(flag) }),
     ...meta,
   }),
-  "service-splitter": struct({ ...head, Splits: shown(list(split)), ...meta }),
+  "proxy-defaults": struct({
+    ...head,
+    Config: shown(freeForm),
+    ...defaults,
+    AccessLogs: accessLogs,
+    EnvoyExtensions: envoyExtensions,
+    FailoverPolicy: failoverPolicy,
+    ...locality,
+    ...meta,
+  }),
+  "service-defaults": struct({
+    ...head,
+    Protocol: shown(text),
+    ...defaults,
+    ExternalSNI: text,
+    UpstreamConfig: optional({ Overrides: list(upstreamShape), Defaults: pointer(upstreamShape) }),
+    Destination: optional(externalDestination),
+    MaxInboundConnections: int,
+    LocalConnectTimeoutMs: int,
+    LocalRequestTimeoutMs: int,
+    BalanceInboundConnections: balance,
+    RateLimits: enterprise(optional({ InstanceLevel: struct({ ...rate, Routes: list(struct({ ...paths, ...rate })) }) })),
+    EnvoyExtensions: envoyExtensions,
+    ...meta,
+  }),
+  "service-resolver": struct({
+    ConnectTimeout: unsigned(duration),
+    RequestTimeout: unsigned(duration),
+    ...head,
+    DefaultSubset: text,
+    Subsets: map(subsetShape),
+    Redirect: optional({ ...target, ...samenessGroup }),
+    Failover: map(failover),
+    ...locality,
+    LoadBalancer: loadBalancer,
+    ...meta,
+  }),
+  "service-splitter": struct({ ...head, Splits: shown(list(splitShape)), ...meta }),
   "service-router": struct({ ...head, Routes: shown(list(routeShape)), ...meta }),
-  "ingress-gateway": struct({ ...head, TLS: shown(struct({ Enabled: shown(flag) })), Listeners: shown(list(listener)), ...meta }),
+  "ingress-gateway": struct({
+    ...head,
+    TLS: shown(gatewayTls),
+    Listeners: shown(list(listener)),
+    Defaults: optional(ingressLimits),
+    ...meta,
+  }),
   "terminating-gateway": struct({ ...head, Services: shown(list(linkedService)), ...meta }),
+  "jwt-provider": struct({
+    ...head,
+    JSONWebKeySet: required(pointer(keySet)),
+    Issuer: text,
+    Audiences: texts,
+    Locations: list(tokenLocation),
+    Forwarding: optional({ HeaderName: needed, PadForwardPayloadHeader: flag }),
+    ClockSkewSeconds: int,
+    CacheConfig: optional({ Size: int }),
+    ...meta,
+  }),
+  "service-intentions": struct({ ...head, Sources: list(intentionSource), JWT: jwt, ...meta }),
 };
 
-const headerRule = struct({
-  Name: text,
-  Present: flag,
-  Exact: text,
-  Prefix: text,
-  Suffix: text,
-  Contains: text,
-  Regex: text,
-  Invert: flag,
-  IgnoreCase: flag,
-});
-const requestRule = struct({ PathExact: text, PathPrefix: text, PathRegex: text, Header: list(headerRule), Methods: list(text) });
-export const permissionsShape: StructShape = struct({ Permissions: list(struct({ Action: text, HTTP: requestRule })) });
-const intentionSource = struct({
-  Name: text,
-  Namespace: text,
-  Action: text,
-  ...permissionsShape.fields,
-  Precedence: count,
-  Type: text,
-  Description: text,
-  LegacyMeta: map(text),
-  LegacyID: text,
-  LegacyCreateTime: text,
-  LegacyUpdateTime: text,
-});
+export const entryKinds = Object.keys(entryShapes) as readonly EntryKind[];
 
-/** This kind is a view of another table: see service-intentions.ts. */
-export const serviceIntentionsShape: StructShape = struct({ ...head, Sources: list(intentionSource), ...meta });
+/** Consul's kinds for cluster peering, API gateways and its Enterprise edition. */
+export const omittedKinds: readonly string[] =
+  `api-gateway bound-api-gateway control-plane-request-limit exported-services file-system-certificate http-route
+   inline-certificate sameness-group tcp-route`.split(/\s+/);
 
 /** The fields that entries of all kinds have. */
 export const commonShape: StructShape = struct({ ...head, ...meta });
@@ -129,16 +344,14 @@ export const commonShape: StructShape = struct({ ...head, ...meta });
 export const serviceConfigShape: StructShape = struct({
   ProxyConfig: freeForm,
   ...defaults,
+  Destination: struct(externalDestination),
+  AccessLogs: accessLogs,
+  EnvoyExtensions: envoyExtensions,
+  UpstreamConfigs: list(struct({ Upstream: struct({ ServiceName: struct({ Name: text }), Peer: text }), Config: freeForm })),
   UpstreamIDConfigs: list(struct({ Upstream: struct({ ID: text }), Config: freeForm })),
+  ...meta,
 });
 
 export function isEntryKind(kind: string): kind is EntryKind {
   return Object.hasOwn(entryShapes, kind);
-}
-
-/** The value that Go has for an absent field. */
-export function zeroOf(shape: Shape): null | string | number | boolean | Record<string, never> {
-  if (shape.kind === "struct") return shape.isOptional ? null : {};
-  if (shape.kind === "list" || shape.kind === "map" || shape.kind === "any") return null;
-  return { string: "", duration: "0s", bool: false, int: 0, uint32: 0, float32: 0 }[shape.kind];
 }

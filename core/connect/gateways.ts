@@ -1,6 +1,6 @@
 /** Links between a gateway and the services behind it, as its config entry states them. */
 import type { ConfigEntry } from "./config-entries.ts";
-import { shapes } from "./entry-schema.ts";
+import { flag, int, list, struct, text } from "./entry-shapes.ts";
 
 export const gatewayKinds = ["ingress-gateway", "terminating-gateway"] as const;
 export type GatewayKind = (typeof gatewayKinds)[number];
@@ -16,15 +16,22 @@ export type GatewayLink = {
   readonly Port?: number;
   readonly Hosts?: readonly string[];
   readonly FromWildcard?: true;
+  readonly AutoHostRewrite?: true;
 } & Readonly<Partial<Record<"Protocol" | "CAFile" | "CertFile" | "KeyFile" | "SNI", string>>>;
 
 /** Wildcards are not expanded. Entries of other kinds have no links. */
 export function statedLinks(entry: ConfigEntry): readonly GatewayLink[] {
   const Gateway = { Name: entry.Name };
   if (entry.Kind === "terminating-gateway")
-    return (entry.Services ?? []).map(({ Name, ...tls }) => ({ Gateway, Service: { Name }, GatewayKind: entry.Kind, ...tls }));
+    return (entry.Services ?? []).map(({ Name, DisableAutoHostRewrite, ...tls }) => ({
+      Gateway,
+      Service: { Name },
+      GatewayKind: entry.Kind,
+      ...tls,
+      ...(!DisableAutoHostRewrite && { AutoHostRewrite: true as const }),
+    }));
   if (entry.Kind !== "ingress-gateway") return [];
-  return (entry.Listeners ?? []).flatMap(({ Services = [], ...listener }) =>
+  return (entry.Listeners ?? []).flatMap(({ Services = [], TLS: _, ...listener }) =>
     Services.map(({ Name, Hosts }) => ({
       Gateway,
       Service: { Name },
@@ -35,13 +42,11 @@ export function statedLinks(entry: ConfigEntry): readonly GatewayLink[] {
   );
 }
 
-const { text, flag, port, list, struct } = shapes;
-
 export const linkShape = struct({
   Gateway: struct({ Name: text }),
   Service: struct({ Name: text }),
   GatewayKind: text,
-  Port: port,
+  Port: int,
   Protocol: text,
   Hosts: list(text),
   CAFile: text,
@@ -49,4 +54,5 @@ export const linkShape = struct({
   KeyFile: text,
   SNI: text,
   FromWildcard: flag,
+  AutoHostRewrite: flag,
 });

@@ -1,13 +1,14 @@
 /** Checks an intention that a user wrote, and brings it into the stored form. */
 import { jsonValue } from "../go/json-write.ts";
-import { errorList, goQuote } from "../go/text.ts";
+import { errorList } from "../go/text.ts";
 import { type Crypto, uuid } from "../ports/crypto.ts";
 import { toBase64, utf8 } from "../types/bytes.ts";
 import { rejected } from "../types/errors.ts";
 import type { EpochMillis } from "../types/ids.ts";
-import type { Json, StringMap } from "../types/json.ts";
-import { permissionFaults } from "./intention-permissions.ts";
+import { type Json, withoutEmpty } from "../types/json.ts";
+import { checkedEntry, metaFaults } from "./entry-rules.ts";
 import type { Intention, IntentionEnd } from "./intentions.ts";
+import { type IntentionsEntry, intentionsKind, intentionsOf } from "./service-intentions.ts";
 
 /** Absent texts are "". */
 export interface IntentionDraft extends Omit<Intention, "action" | "hash" | "created" | "updated"> {
@@ -15,24 +16,33 @@ export interface IntentionDraft extends Omit<Intention, "action" | "hash" | "cre
   readonly sourceType: string;
 }
 
-const metaKeysMax = 64;
-const keyBytesMax = 128;
 const textBytesMax = 512;
 const faultsShownMax = 32;
 
 /** Gives a draft without an ID a new one. Throws `rejected` with Consul's text. */
 export function intentionOf(draft: IntentionDraft, crypto: Crypto, now: EpochMillis): Intention {
-  checkDraft(draft);
+  checkLocal(draft);
+  const faults = [...faultsOf(draft)].slice(0, faultsShownMax);
+  if (faults.length > 0) throw rejected(errorList(faults));
   const { id, sourceType: _, ...given } = draft;
   const content = { ...given, action: draft.action === "allow" ? "allow" : "deny" } as const;
   const hash = crypto.sha256().update(utf8(jsonValue(content as object as Json)));
   return { ...content, id: id || uuid(crypto), hash: toBase64(hash.digest()), created: now, updated: now };
 }
 
-/** Throws `rejected`. `place` begins the text. */
-export function checkDraft(draft: IntentionDraft, place = ""): void {
-  const faults = [...faultsOf(draft)].slice(0, faultsShownMax);
-  if (faults.length > 0) throw rejected(place + errorList(faults));
+/** Makes an intention without an ID, by the rules for a source in an entry. Throws `rejected`. */
+export function namedIntentionOf(draft: IntentionDraft): Intention {
+  checkLocal(draft);
+  const { source, destination, action: Action, permissions: Permissions, sourceType: Type, description: Description } = draft;
+  if (destination.namespace !== "default") throw rejected("DestinationNS is a feature of Consul Enterprise; leave it out");
+  const Sources = [withoutEmpty({ Name: source.name, Namespace: source.namespace, Action, Permissions, Type, Description })];
+  const entry = checkedEntry({ Kind: intentionsKind, Name: destination.name, Meta: draft.meta, Sources });
+  return intentionsOf(entry as IntentionsEntry)[0] as Intention;
+}
+
+function checkLocal({ source, jwt }: IntentionDraft): void {
+  if (source.remote || jwt)
+    throw rejected(`A JWT, or a source in another cluster, can be written only in a ${intentionsKind} entry`);
 }
 
 function* faultsOf({
@@ -50,11 +60,8 @@ function* faultsOf({
   yield* endFaults("Destination", destination);
   yield* lengthFaults("Description", description, textBytesMax);
   yield* metaFaults(meta);
-  if (permissions.length > 0) {
-    if (action !== "") yield "Action must be omitted if Permissions are specified";
-    if (destination.name === "*") yield "Permissions cannot be specified on intentions with wildcarded destinations";
-    yield* permissionFaults(permissions);
-  } else if (action !== "allow" && action !== "deny") yield "Action must be set to 'allow' or 'deny'";
+  if (permissions.length > 0) yield "Permissions must not be set when using the legacy APIs. Use /v1/connect/intentions/exact";
+  else if (action !== "allow" && action !== "deny") yield "Action must be set to 'allow' or 'deny'";
   if (sourceType !== "" && sourceType !== "consul") yield "SourceType must be set to 'consul'";
 }
 
@@ -64,15 +71,6 @@ function* endFaults(side: string, { namespace, name }: IntentionEnd): Iterable<s
     yield* lengthFaults(side + field, part, textBytesMax);
   }
   if (namespace === "*" && name !== "*") yield `${side}Name: exact value cannot follow wildcard namespace`;
-}
-
-function* metaFaults(meta: StringMap): Iterable<string> {
-  const pairs = Object.entries(meta);
-  if (pairs.length > metaKeysMax) yield `Meta exceeds maximum element count ${metaKeysMax}`;
-  for (const [key, value] of pairs.slice(0, metaKeysMax)) {
-    yield* lengthFaults(`Meta key ${goQuote(key)}`, key, keyBytesMax);
-    yield* lengthFaults(`Meta value for key ${goQuote(key)}`, value, textBytesMax);
-  }
 }
 
 function* lengthFaults(subject: string, text: string, bytesMax: number): Iterable<string> {

@@ -1,25 +1,36 @@
 /** An intention allows or denies connections from one service to another. */
-import { compareAsUtf8 } from "../types/bytes.ts";
+import { hashString } from "../go/hash-structure.ts";
+import { jsonValue } from "../go/json-write.ts";
+import { compareAsUtf8, toBase64, toHex } from "../types/bytes.ts";
 import type { EpochMillis } from "../types/ids.ts";
-import type { JsonObject, StringMap } from "../types/json.ts";
+import type { Json, StringMap } from "../types/json.ts";
+import { sameData } from "../types/same.ts";
+import type { JwtDemand, Permission, Remote } from "./config-entries.ts";
 
 /** Each part may be "*". Case matters, as it does in the rules of ACLs. */
 export interface IntentionEnd {
   readonly namespace: string;
   readonly name: string;
+  /** Set for a source in another cluster. It is never the same as a service of this one. */
+  readonly remote?: Remote;
 }
 
 export type Side = "source" | "destination";
 export type Ends = Readonly<Record<Side, IntentionEnd>>;
 
 export interface Intention extends Ends {
-  /** A UUID. */
+  /** A UUID, or "" if the intention was written by names or in an entry. Then it has no times. */
   readonly id: string;
   /** "deny" if there are permissions, because a whole connection cannot obey them. */
   readonly action: "allow" | "deny";
   /** Rules about HTTP requests, under Consul's key names. */
-  readonly permissions: readonly JsonObject[];
+  readonly permissions: readonly Permission[];
+  /** That of the entry. */
+  readonly jwt?: JwtDemand;
+  /** The place among the sources of the entry. */
+  readonly position?: number;
   readonly description: string;
+  /** That of the entry, if there is no ID. */
   readonly meta: StringMap;
   /** Consul stores these two, and uses neither. */
   readonly defaultAddress: string;
@@ -42,7 +53,7 @@ export function parseEnd(text: string): IntentionEnd | undefined {
 }
 
 export function sameEnd(left: IntentionEnd, right: IntentionEnd): boolean {
-  return left.name === right.name && left.namespace === right.namespace;
+  return left.name === right.name && left.namespace === right.namespace && sameData(left.remote, right.remote);
 }
 
 export function sameEnds(left: Ends, right: Ends): boolean {
@@ -83,7 +94,37 @@ export function byPrecedence(left: Ends, right: Ends): number {
 export function intentionText(intention: Intention): string {
   const { id, source, destination, action } = intention;
   const ends = `${source.namespace}/${source.name} => ${destination.namespace}/${destination.name}`;
-  return `${action.toUpperCase()} ${ends} (ID: ${id}, Precedence: ${precedenceOf(intention)})`;
+  return `${action.toUpperCase()} ${ends} (${id && `ID: ${id}, `}Precedence: ${precedenceOf(intention)})`;
+}
+
+/** The action for a whole connection, which can show no JWT. */
+export function connectionAction({ action, jwt }: Intention): Intention["action"] {
+  return jwt?.Providers ? "deny" : action;
+}
+
+/** Consul 1.8 knows intentions only by ID, so one without an ID gets one from its names. */
+export function idOf({ id, source, destination }: Intention): string {
+  const half = (end: IntentionEnd) => toHex(digest(end));
+  return id || (half(destination) + half(source)).replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+}
+
+/** Changes whenever the content does. */
+export function contentHash({ source, destination, action, description, meta }: Intention): string {
+  return toBase64(digest([source, destination, action, description, meta]));
+}
+
+function digest(value: object): Uint8Array<ArrayBuffer> {
+  return Uint8Array.from(hashString(jsonValue(value as Json)));
+}
+
+/**
+ * The intention as Consul 1.8 can obey it: rules about requests become a denial. Undefined for a
+ * remote source, which 1.8 would take for a local service.
+ */
+export function legacyView<Row extends Intention>(row: Row): Row | undefined {
+  if (row.source.remote) return undefined;
+  const seen = { ...row, id: idOf(row), action: connectionAction(row), permissions: [] };
+  return { ...seen, hash: row.hash || contentHash(seen) };
 }
 
 /** The ends under Consul's names, as JSON and the wire have them. */
@@ -94,13 +135,23 @@ export function endFields({ source, destination }: Ends): Readonly<Record<string
     DestinationNS: destination.namespace,
     DestinationName: destination.name,
     SourceType: "consul",
+    ...Object.fromEntries(Object.entries(source.remote ?? {}).map(([field, name]) => [`Source${field}`, name])),
   };
 }
 
 /** The reverse of {@link endFields}. `text` returns "" for an absent field. */
 export function readEnds(text: (field: string) => string): Ends {
   return {
-    source: endOf(text("SourceName"), text("SourceNS")),
+    source: sourceOf((field) => text(`Source${field === "Namespace" ? "NS" : field}`)),
     destination: endOf(text("DestinationName"), text("DestinationNS")),
   };
+}
+
+/** `text` returns the fields of a source in an entry, and "" for an absent one. */
+export function sourceOf(text: (field: "Name" | "Namespace" | keyof Remote) => string): IntentionEnd {
+  const named = (["Peer", "SamenessGroup", "Partition"] as const).filter(
+    (field) => text(field) !== "" && (field !== "Partition" || text(field) !== "default"),
+  );
+  const end = endOf(text("Name"), text("Namespace"));
+  return named.length === 0 ? end : { ...end, remote: Object.fromEntries(named.map((field) => [field, text(field)])) };
 }

@@ -4,47 +4,132 @@
  *   registration  beats  service-defaults of the destination  beats  proxy-defaults
  */
 import { isEmpty, isObject, type Json, type JsonObject, withoutEmpty } from "../types/json.ts";
-import type { ConfigEntry } from "./config-entries.ts";
+import type { ConfigEntry, UpstreamDefaults } from "./config-entries.ts";
+import type { FindEntry } from "./discovery-chain.ts";
+import { millisOf } from "./entry-json.ts";
+import { upstreamShape } from "./entry-schema.ts";
+import { type Shape, zeroOf } from "./entry-shapes.ts";
+
+type Configs<Upstream> = readonly { readonly Upstream?: Upstream; readonly Config?: JsonObject }[];
 
 /** Under Consul's key names. An empty field is absent. */
-export type ServiceConfig = Pick<ConfigEntry<"proxy-defaults">, "MeshGateway" | "Expose"> & {
+export type ServiceConfig = Omit<ConfigEntry<"proxy-defaults">, "Kind" | "Name" | "Config"> & {
   readonly ProxyConfig?: JsonObject;
-  readonly UpstreamIDConfigs?: readonly { readonly Upstream?: { readonly ID?: string }; readonly Config?: JsonObject }[];
+  /** The name "*" stands for the upstreams of a transparent proxy. */
+  readonly UpstreamConfigs?: Configs<{ readonly ServiceName?: { readonly Name?: string }; readonly Peer?: string }>;
+  /** Consul 1.8 has this in place of `UpstreamConfigs`. */
+  readonly UpstreamIDConfigs?: Configs<{ readonly ID?: string }>;
 };
 
-interface Defaults {
-  readonly global: ConfigEntry<"proxy-defaults"> | undefined;
-  readonly own: ConfigEntry<"service-defaults"> | undefined;
-  readonly upstreams: ReadonlyMap<string, ConfigEntry<"service-defaults"> | undefined>;
+/** `peer` is "" for a service of this cluster. */
+type UpstreamName = readonly [name: string, peer: string];
+
+/** Besides the name, the parts of a registration on which its defaults depend. */
+export interface ServiceConfigRequest {
+  readonly name: string;
+  readonly upstreams: readonly UpstreamName[];
+  readonly mode?: string;
+  readonly meshGatewayMode?: string;
 }
 
-export function resolveServiceConfig({ global, own, upstreams }: Defaults): ServiceConfig {
-  return withoutEmpty({
-    ProxyConfig: { ...global?.Config, ...(own?.Protocol && { protocol: own.Protocol }) },
+export function resolveServiceConfig(request: ServiceConfigRequest, find: FindEntry): ServiceConfig {
+  const [global, own] = [find("proxy-defaults", "global"), find("service-defaults", request.name)];
+  const config: ServiceConfig = withoutEmpty({
+    ProxyConfig: {
+      ...global?.Config,
+      ...snakeCased(
+        own ?? {},
+        "Protocol BalanceInboundConnections MaxInboundConnections LocalConnectTimeoutMs LocalRequestTimeoutMs",
+      ),
+    },
+    Mode: own?.Mode ?? global?.Mode ?? "",
+    MutualTLSMode: own?.MutualTLSMode ?? global?.MutualTLSMode ?? "",
+    TransparentProxy: { ...global?.TransparentProxy, ...own?.TransparentProxy },
     MeshGateway: { ...global?.MeshGateway, ...own?.MeshGateway },
     Expose: { ...global?.Expose, ...own?.Expose },
-    UpstreamIDConfigs: [...upstreams].flatMap(([ID, defaults]) => {
-      const protocol = defaults?.Protocol ?? global?.Config?.["protocol"] ?? null;
-      return protocol === null ? [] : [{ Upstream: { ID }, Config: { protocol } }];
-    }),
+    AccessLogs: global?.AccessLogs ?? {},
+    EnvoyExtensions: [...(global?.EnvoyExtensions ?? []), ...(own?.EnvoyExtensions ?? [])],
+    Destination: own?.Destination ?? {},
+    Meta: own?.Meta ?? {},
   });
+  if (request.upstreams.length === 0 && request.mode !== "transparent" && config.Mode !== "transparent") return config;
+  const { Defaults = {}, Overrides = [] } = own?.UpstreamConfig ?? {};
+  const ofAll = {
+    ...(config.MeshGateway && { mesh_gateway: config.MeshGateway }),
+    ...upstreamConfig(Defaults),
+    ...(request.meshGatewayMode && { mesh_gateway: { Mode: request.meshGatewayMode } }),
+  };
+  const named = new Map<string, UpstreamDefaults>(request.upstreams.map(([Name, Peer]) => [keyOf(Name, Peer), { Name, Peer }]));
+  for (const override of Overrides) named.set(keyOf(override.Name, override.Peer), override);
+  const UpstreamConfigs = [{ Name: "*" }, ...named.values()].flatMap((override: UpstreamDefaults) => {
+    const { Name = "", Peer = "" } = override;
+    const protocol = Name === "*" ? "" : (find("service-defaults", Name)?.Protocol ?? global?.Config?.["protocol"] ?? "");
+    const Config = { ...withoutEmpty({ protocol }), ...ofAll, ...upstreamConfig(override) };
+    return isEmpty(Config) ? [] : [{ Upstream: withoutEmpty({ ServiceName: { Name }, Peer }), Config }];
+  });
+  return { ...config, ...withoutEmpty({ UpstreamConfigs }) };
 }
 
-/** The names of a proxy's upstreams, without those that are prepared queries. */
-export function upstreamServices(proxy: JsonObject): readonly string[] {
-  return [...new Set(upstreamsOf(proxy).flatMap((upstream) => serviceOf(upstream) ?? []))].sort();
+/** The settings of an entry as the free-form Config of an upstream has them. */
+function upstreamConfig(defaults: UpstreamDefaults): JsonObject {
+  const plain = Object.entries(defaults).map(([name, value]) => [name, asInGo(upstreamShape.fields[name] as Shape, value)]);
+  const names = Object.keys(defaults).filter((name) => name !== "Name" && name !== "Peer");
+  return snakeCased(Object.fromEntries(plain), names.join(" "));
 }
 
-/** `proxy` is the Proxy object of a registration. */
+/** A struct has all its fields, and a duration is a number of nanoseconds. */
+function asInGo(shape: Shape, value: Json = zeroOf(shape)): Json {
+  if (value === null) return null;
+  if (shape.kind === "duration") return Math.round(millisOf(value) * 1e6);
+  if (shape.kind !== "struct") return value;
+  return Object.fromEntries(
+    Object.entries(shape.fields).map(([name, field]) => [name, asInGo(field, (value as JsonObject)[name])]),
+  );
+}
+
+/** Those of the fields `names` that are set, with "envoy_cluster_json" for "EnvoyClusterJSON". */
+function snakeCased(fields: JsonObject, names: string): JsonObject {
+  const set = Object.entries(fields).filter(([name, value]) => names.split(" ").includes(name) && !(Number(value) < 0));
+  return Object.fromEntries(set.map(([name, value]) => [name.replace(/(?<=[a-z])(?=[A-Z])/g, "_").toLowerCase(), value]));
+}
+
+/** `proxy` is the Proxy object of a registration. Upstreams that are prepared queries have no defaults. */
+export function requestOf(name: string, proxy: JsonObject): ServiceConfigRequest {
+  const keys = new Set(upstreamsOf(proxy).flatMap((upstream) => serviceOf(upstream) ?? []));
+  return {
+    name,
+    upstreams: [...keys].sort().map((key) => JSON.parse(key)),
+    mode: String(proxy["Mode"] ?? ""),
+    meshGatewayMode: String((proxy["MeshGateway"] as JsonObject | undefined)?.["Mode"] ?? ""),
+  };
+}
+
 export function withServiceConfig(proxy: JsonObject, config: ServiceConfig): JsonObject {
-  const { ProxyConfig: Config = {}, MeshGateway = {}, Expose = {}, UpstreamIDConfigs = [] } = config;
-  const merged = filledIn(proxy, withoutEmpty({ Config, MeshGateway, Expose }));
-  const configs = new Map(UpstreamIDConfigs.map((each) => [each.Upstream?.ID, each.Config]));
+  const { ProxyConfig: Config = {}, UpstreamConfigs = [], UpstreamIDConfigs = [] } = config;
+  const { MeshGateway = {}, Expose = {}, TransparentProxy = {}, AccessLogs = {}, Mode = "", MutualTLSMode = "" } = config;
+  const merged = {
+    ...filledIn(proxy, withoutEmpty({ Config, MeshGateway, Expose, TransparentProxy, AccessLogs, Mode, MutualTLSMode })),
+    ...(config.EnvoyExtensions && { EnvoyExtensions: config.EnvoyExtensions }),
+  } as JsonObject;
+  const configs = new Map([
+    ...UpstreamIDConfigs.map(({ Upstream, Config }) => [keyOf(Upstream?.ID), Config] as const),
+    ...UpstreamConfigs.map(({ Upstream, Config }) => [keyOf(Upstream?.ServiceName?.Name, Upstream?.Peer), Config] as const),
+  ]);
   const Upstreams = upstreamsOf(proxy).map((upstream) => {
     const service = serviceOf(upstream);
     if (service === undefined) return upstream;
-    return filledIn(upstream, withoutEmpty({ Config: configs.get(service) ?? {}, MeshGateway: merged["MeshGateway"] ?? {} }));
+    const { mesh_gateway: MeshGateway = merged["MeshGateway"] ?? {}, ...all } = configs.get(service) ?? {};
+    // A peer states the protocol of its own services.
+    const { protocol: _, ...ofPeer } = all;
+    return filledIn(upstream, withoutEmpty({ Config: upstream["DestinationPeer"] ? ofPeer : all, MeshGateway }));
   });
+  const stated = new Set(upstreamsOf(proxy).map(serviceOf));
+  for (const [key, Config = {}] of merged["Mode"] === "transparent" ? configs : []) {
+    const [DestinationName, DestinationPeer] = JSON.parse(key);
+    const place = { DestinationNamespace: "default", DestinationPartition: "default", DestinationName, DestinationPeer };
+    if (!stated.has(key))
+      Upstreams.push(withoutEmpty({ ...place, Config, MeshGateway: Config["mesh_gateway"] ?? {}, CentrallyConfigured: true }));
+  }
   return { ...merged, ...withoutEmpty({ Upstreams }) };
 }
 
@@ -63,6 +148,11 @@ function upstreamsOf({ Upstreams }: JsonObject): readonly JsonObject[] {
   return Array.isArray(Upstreams) ? Upstreams : [];
 }
 
-function serviceOf({ DestinationType, DestinationName }: JsonObject): string | undefined {
-  return DestinationType === "prepared_query" || typeof DestinationName !== "string" ? undefined : DestinationName;
+function serviceOf({ DestinationType, DestinationName, DestinationPeer }: JsonObject): string | undefined {
+  if (DestinationType === "prepared_query" || typeof DestinationName !== "string") return undefined;
+  return keyOf(DestinationName, String(DestinationPeer ?? ""));
+}
+
+function keyOf(name = "", peer = ""): string {
+  return JSON.stringify([name, peer]);
 }

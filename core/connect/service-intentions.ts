@@ -1,52 +1,86 @@
-/** The config entry `service-intentions`: a view of all intentions that have one destination. */
-import { rejected } from "../types/errors.ts";
-import type { Json, JsonObject, StringMap } from "../types/json.ts";
-import { intentionsBytesMax, intentionsPerDestinationMax } from "../types/work-limits.ts";
-import { decodeStruct } from "./entry-decode.ts";
-import { serviceIntentionsShape } from "./entry-schema.ts";
-import { checkDraft, type IntentionDraft } from "./intention-rules.ts";
-import { endOf, type IntentionEnd } from "./intentions.ts";
+/**
+ * An entry of the kind `service-intentions` is all intentions with one destination. The catalog
+ * stores a row for each source, and makes the entry when it is read.
+ */
+import type { LogIndex } from "../types/ids.ts";
+import { withoutEmpty } from "../types/json.ts";
+import type { ConfigEntry, Source } from "./config-entries.ts";
+import { contentHash, endOf, type Intention, type IntentionEnd, precedenceOf, sourceOf } from "./intentions.ts";
 
 export const intentionsKind = "service-intentions";
+export type IntentionsEntry = ConfigEntry<typeof intentionsKind>;
 
-type Source = Partial<
-  Record<"Name" | "Namespace" | "Action" | "Type" | "Description", string> & { Permissions: JsonObject[]; LegacyMeta: StringMap }
->;
-type Entry = Partial<{ Name: string; Meta: StringMap; Sources: readonly Source[] }>;
+type Indexes = Readonly<Record<"createIndex" | "modifyIndex", LogIndex>>;
 
-export interface DestinationDraft {
-  readonly destination: IntentionEnd;
-  readonly drafts: readonly IntentionDraft[];
+/** The rows that store an entry. An unknown action denies. */
+export function intentionsOf({ Name, Meta = {}, JWT, Sources = [] }: IntentionsEntry): readonly Intention[] {
+  return Sources.map((source, position) => {
+    const { LegacyID: id = "", Permissions: permissions = [] } = source;
+    const row: Intention = {
+      id,
+      source: sourceOf((field) => source[field] ?? ""),
+      destination: endOf(Name),
+      action: source.Action === "allow" && permissions.length === 0 ? "allow" : "deny",
+      permissions,
+      ...(JWT && { jwt: JWT }),
+      position,
+      description: source.Description ?? "",
+      meta: id === "" ? Meta : (source.LegacyMeta ?? {}),
+      defaultAddress: "",
+      defaultPort: 0,
+      hash: "",
+      created: source.LegacyCreateTime ?? 0,
+      updated: source.LegacyUpdateTime ?? 0,
+    };
+    return id === "" ? row : { ...row, hash: contentHash(row) };
+  });
 }
 
-/** Each intention gets the entry's Meta. Throws `bad-request` or `rejected`. */
-export function decodeServiceIntentions(json: Json): DestinationDraft {
-  const { Name = "", Meta = {}, Sources = [] } = decodeStruct(serviceIntentionsShape, json, "user") as Entry;
-  if (Name === "") throw rejected("Name is required");
-  if (Sources.length === 0) throw rejected("At least one source is required");
-  checkSourceCount(Sources.length);
-  if (JSON.stringify(Sources).length + Sources.length * JSON.stringify([Name, Meta]).length > intentionsBytesMax)
-    throw rejected(`The entry is larger than ${intentionsBytesMax} bytes. Its Name and Meta count once for each source`);
-  const destination = endOf(Name);
-  const drafts = Sources.map((source) => ({
-    id: "",
-    source: endOf(source.Name ?? "", source.Namespace),
-    destination,
-    sourceType: source.Type ?? "",
-    action: source.Action ?? "",
-    permissions: source.Permissions ?? [],
-    description: source.Description ?? "",
-    meta: source.LegacyMeta ?? Meta,
-    defaultAddress: "",
-    defaultPort: 0,
-  }));
-  for (const [at, draft] of drafts.entries()) checkDraft(draft, `Sources[${at}]: `);
-  return { destination, drafts };
+/**
+ * The entry of the rows whose destination has one name. Undefined if they make none.
+ *
+ * Consul 1.8 took any namespace. As in Consul's own migration, the wildcard counts as the default
+ * namespace, where the more exact intention wins, and other namespaces are left out.
+ */
+export function entryRecordOf(
+  rows: readonly (Intention & Indexes)[],
+): ({ readonly entry: IntentionsEntry } & Indexes) | undefined {
+  const isLocal = ({ namespace }: IntentionEnd) => namespace === "default" || namespace === "*";
+  const ordered = rows
+    .filter(({ source, destination }) => isLocal(source) && isLocal(destination))
+    .sort((a, b) => precedenceOf(b) - precedenceOf(a) || a.createIndex - b.createIndex || (a.position ?? 0) - (b.position ?? 0));
+  const [first] = ordered;
+  if (first === undefined) return undefined;
+  const sources = new Map<string, Source>();
+  for (const row of ordered) {
+    const key = JSON.stringify([row.source.name, row.source.remote]);
+    if (!sources.has(key)) sources.set(key, entrySourceOf(row));
+  }
+  const shared = { ...withoutEmpty({ Meta: first.id === "" ? first.meta : {} }), ...(first.jwt && { JWT: first.jwt }) };
+  return {
+    entry: { Kind: intentionsKind, Name: first.destination.name, Sources: [...sources.values()], ...shared },
+    ...entryIndexes(rows),
+  };
 }
 
-/** Throws `rejected`. */
-export function checkSourceCount(count: number): void {
-  if (count > intentionsPerDestinationMax) throw rejected(tooManySources);
+export function entrySourceOf(row: Intention): Source {
+  const { id, source, destination, permissions } = row;
+  return withoutEmpty({
+    Name: source.name,
+    ...source.remote,
+    Action: permissions.length > 0 ? "" : row.action,
+    Permissions: permissions,
+    Precedence: precedenceOf({ source: endOf(source.name), destination: endOf(destination.name) }),
+    Type: "consul",
+    Description: row.description,
+    ...(id !== "" && { LegacyID: id, LegacyMeta: row.meta, LegacyCreateTime: row.created, LegacyUpdateTime: row.updated }),
+  });
 }
 
-export const tooManySources = `A destination may have at most ${intentionsPerDestinationMax} intentions. Use the source "*"`;
+/** 0 if there are no rows. */
+export function entryIndexes(rows: readonly Indexes[]): Indexes {
+  return {
+    createIndex: rows.reduce((first, row) => Math.min(first, row.createIndex), rows[0]?.createIndex ?? 0),
+    modifyIndex: rows.reduce((last, row) => Math.max(last, row.modifyIndex), 0),
+  };
+}

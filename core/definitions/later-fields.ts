@@ -49,9 +49,9 @@ export const laterRegistration: LaterFields = {
 export const laterIntention: LaterFields = {
   SourcePartition: partition,
   DestinationPartition: partition,
-  SourcePeer: { refusal: unsupported("Cluster peerings") },
+  SourcePeer: { refusal: "A source in a peer can be written only in a service-intentions entry" },
   SourceSamenessGroup: { refusal: "Sameness groups are a Consul Enterprise feature" },
-  JWT: { refusal: unsupported("Intentions that demand a JWT") },
+  JWT: { refusal: "A JWT can be demanded only in a service-intentions entry" },
 };
 
 export const laterProxy: LaterFields = {

@@ -6,20 +6,31 @@
  *   ListAll                count, (kind, entry)…, meta
  *   ResolveServiceConfig   struct
  */
+import { entryFilter } from "../catalog/filter/entry-fields.ts";
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
 import type { QueryOf } from "../catalog/model/queries.ts";
 import { type ConfigEntryRecord, type ConnectCommandOf, unlessHidden } from "../catalog/model/connect-records.ts";
 import { Fields, textOf } from "../codec/fields.ts";
-import { type Encodable, Encoded, encode, encodePieces, itemsOf, Malformed } from "../codec/msgpack.ts";
+import { type Encodable, Encoded, encode, encodePieces, itemsOf, Malformed, type Value } from "../codec/msgpack.ts";
 import { type ConfigEntry, storedName } from "../connect/config-entries.ts";
 import { entryKindOf } from "../connect/entry-decode.ts";
 import { checkedEntry } from "../connect/entry-rules.ts";
-import { serviceConfigShape } from "../connect/entry-schema.ts";
+import { entryKinds, isEntryKind, omittedKinds, serviceConfigShape } from "../connect/entry-schema.ts";
 import { packed } from "../rpc/packed.ts";
 import type { RpcCall } from "../rpc/server.ts";
+import { filterBudget } from "../types/budget.ts";
 import { shortRowsMax } from "../types/work-limits.ts";
 import { decodeEntryRecord, decodeShaped, encodeEntryRecord, encodeShaped, requestedEntry } from "./wire/config-entry.ts";
-import { type Call, type HandlerContext, type NamedHandler, write, writeCall } from "./dispatch/method.ts";
+import {
+  type Call,
+  done,
+  type HandlerContext,
+  type NamedHandler,
+  readCall,
+  refusing,
+  write,
+  writeCall,
+} from "./dispatch/method.ts";
 import { type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
 import { type Struct, structs } from "./wire/values.ts";
 import { rejected } from "../types/errors.ts";
@@ -32,25 +43,55 @@ export function configEntryHandlers(served: HandlerContext): readonly NamedHandl
   return [
     ...readHandlers(served, entriesOfKind),
     ["ConfigEntry.Apply", async (args, call) => took(decodePut(args), args, call)],
-    ["ConfigEntry.Delete", async (args, call) => took(decodeDelete(args), args, call).then(() => ({}))],
-    ["ConfigEntry.DeleteCAS", async (args, call) => took(decodeDelete(args), args, call)],
+    ["ConfigEntry.Delete", async (args, call) => ({ Deleted: await took(decodeDelete(args), args, call) })],
+    // Consul's agents ask these for transparent proxies and mesh gateways, and wait for the answers.
+    ...readHandlers(
+      served,
+      ...["IntentionUpstreams", "IntentionUpstreamsDestination", "PeeredUpstreams"].map((name) =>
+        emptyRead(`Internal.${name}`, { Services: [] }),
+      ),
+      emptyRead("Internal.ExportedPeeredServices", { Services: {} }),
+      emptyRead("Internal.ServiceGateways", { Nodes: [] }),
+    ),
+    ...["Catalog.VirtualIPForService", "Internal.AssignManualServiceVIPs"].map(
+      (method): NamedHandler => [method, refusing("Proconsul assigns no virtual IPs. Give the proxy explicit upstreams")],
+    ),
   ];
+}
+
+/** A method whose reply is always the same. It blocks like a list of no config entries. */
+export function emptyRead(method: string, reply: Struct): ReadMethod<"configEntries"> {
+  return {
+    method,
+    kind: "configEntries",
+    encode: () => ({}),
+    decode: () => ({ kind: "configEntries", entryKinds: [] }),
+    encodeAnswer: () => reply,
+    decodeAnswer: () => [],
+  };
 }
 
 export function putEntryCall({ entry, index }: ConnectCommandOf<"configEntryPut">): Call<CommandResult> {
   return entryCall("ConfigEntry.Apply", "upsert", entry, index);
 }
 
-/** Consul 1.8 would ignore the condition and delete, so a condition takes a method of our own. */
-export function deleteEntryCall({ entryKind, name, index }: ConnectCommandOf<"configEntryDelete">): Call<CommandResult> {
-  const method = index === undefined ? "ConfigEntry.Delete" : "ConfigEntry.DeleteCAS";
-  return entryCall(method, "delete", { Kind: entryKind, Name: name }, index);
+/** Consul 1.8 would ignore a condition and delete. So a read comes first that it refuses. */
+export function deleteEntryCalls({
+  entryKind,
+  name,
+  index,
+}: ConnectCommandOf<"configEntryDelete">): readonly Call<CommandResult>[] {
+  const call = entryCall("ConfigEntry.Delete", "delete", { Kind: entryKind, Name: name }, index);
+  return index === undefined ? [call] : [readCall(configEntry.method, { Kind: "mesh", Name: "mesh" }, () => done), call];
 }
 
 function entryCall(method: string, op: "upsert" | "delete", entry: ConfigEntry, index: number | undefined): Call<CommandResult> {
   const Entry = encodeEntryRecord({ entry, createIndex: 0, modifyIndex: index ?? 0 });
   const args = { Op: index === undefined ? op : `${op}-cas`, EntryKind: entry.Kind, Entry };
-  return writeCall(method, args, (reply) => ({ kind: "took", effect: reply !== false }));
+  return writeCall(method, args, (reply) => ({
+    kind: "took",
+    effect: op === "upsert" ? reply !== false : index === undefined || new Fields(reply).flag("Deleted"),
+  }));
 }
 
 function decodePut(args: Fields): Command {
@@ -68,7 +109,7 @@ export const configEntry: ReadMethod<"configEntry"> = {
   method: "ConfigEntry.Get",
   kind: "configEntry",
   encode: ({ entryKind, name }) => ({ Kind: entryKind, Name: name }),
-  decode: (fields) => ({ kind: "configEntry", entryKind: entryKindOf(fields.text("Kind")), name: fields.text("Name") }),
+  decode: (fields) => ({ kind: "configEntry", entryKind: askedKind(fields), name: fields.text("Name") }),
   encodeAnswer(answer) {
     const found = unlessHidden(answer);
     return { Entry: found === undefined ? "" : withKind(found) };
@@ -79,49 +120,85 @@ export const configEntry: ReadMethod<"configEntry"> = {
     yield;
     return new Map(new Fields(values.next()).map).set("Entry", Entry);
   },
-  decodeAnswer: (fields) => (fields.value("Entry") === null ? undefined : decodeEntryRecord(fields.value("Entry"))),
+  decodeAnswer: (fields, { entryKind }) =>
+    fields.value("Entry") === null ? undefined : decodeEntryRecord(fields.value("Entry"), entryKind),
 };
 
-/** Our agents use this method for one kind, too. Servers of Consul 1.8 ignore `Kind`. */
+/** Our agents use this method for one kind, too. Consul's servers ignore its filter. */
 export const configEntries: ReadMethod<"configEntries"> = {
-  ...listing(withKind),
+  ...listing(withKind, (fields) => (fields.list("Kinds").length > 0 ? fields.texts("Kinds") : legacyKinds)),
   method: "ConfigEntry.ListAll",
   pack({ Entries }, meta) {
     const { length, items } = itemsOf(Entries as Encoded);
     return packed(length, items, meta);
   },
-  *unpack(values, { entryKind }) {
+  *unpack(values, { entryKinds }) {
     const count = values.next();
     if (typeof count !== "number") throw new Malformed("the count of entries is no number");
     const entries: Encoded[] = [];
     for (let at = 0; at < count; at++) {
-      const [kind, entry] = [textOf(values.next(), "the kind"), values.next()];
-      if (entryKind === "" || kind === entryKind) entries.push(new Encoded([encode(entry)]));
+      const [Kind, Entry] = [textOf(values.next(), "the kind"), values.next()];
+      // Servers of Consul 1.8 ignore `Kinds`.
+      if (entryKinds.includes(Kind)) entries.push(new Encoded([encode({ Kind, Entry })]));
       yield;
     }
     return new Map<string, Encodable>(new Fields(values.next()).map).set("Entries", entries);
   },
 };
 
+/** Consul 1.8 knows these kinds, and fails at any other. */
+const legacyKinds = entryKinds.filter((kind) => !["mesh", "jwt-provider", "service-intentions"].includes(kind));
+
 /** Only Consul's agents call this method. */
 const entriesOfKind: ReadMethod<"configEntries"> = {
-  ...listing(encodeEntryRecord),
+  ...listing(encodeEntryRecord, (fields) => (fields.text("Kind") === "" ? entryKinds : [askedKind(fields)])),
   method: "ConfigEntry.List",
-  pack: ({ Entries }, meta, { entryKind: Kind }) => packed(itemsOf(Entries as Encoded).length, Kind, { ...meta, Kind, Entries }),
+  pack({ Entries }, meta, { entryKinds: [first = "", second] }) {
+    const Kind = second === undefined ? first : "";
+    return packed(itemsOf(Entries as Encoded).length, Kind, { ...meta, Kind, Entries });
+  },
 };
 
-function listing(encodeItem: (record: ConfigEntryRecord) => Encodable): Omit<ReadMethod<"configEntries">, "method"> {
+function listing(
+  encodeItem: (record: ConfigEntryRecord) => Encodable,
+  kindsOf: (fields: Fields) => readonly string[],
+): Omit<ReadMethod<"configEntries">, "method"> {
   return {
     kind: "configEntries",
-    encode: ({ entryKind }) => ({ Kind: entryKind }),
+    encode: (query) => ({ Kinds: query.entryKinds }),
     decode(fields) {
-      const kind = fields.text("Kind");
-      return { kind: "configEntries", entryKind: kind === "" ? "" : entryKindOf(kind), filter: fields.text("Filter") };
+      const asked = kindsOf(fields);
+      const known = [...entryKinds, ...omittedKinds].filter((kind) => asked.includes(kind));
+      return { kind: "configEntries", entryKinds: known, filter: fields.text("Filter") };
     },
     encodeAnswer: (records) => ({ Entries: records.map(encodeItem) }),
-    decodeAnswer: (fields) => fields.list("Entries").map((entry) => decodeEntryRecord(entry)),
-    list: { field: "Entries", encodeItem, decodeItem: decodeEntryRecord },
+    decodeAnswer: (fields, query) => arrange(query)(fields.list("Entries").map(decodeListed)),
+    list: {
+      field: "Entries",
+      encodeItem,
+      decodeItem: decodeListed,
+      arrange: (query) => (query.filter ? arrange(query) : undefined),
+    },
   };
+}
+
+function arrange({ entryKinds, filter = "" }: QueryOf<"configEntries">) {
+  const matches = entryFilter(entryKinds, filter, filterBudget(false));
+  return (records: readonly ConfigEntryRecord[]) => records.filter(({ entry }) => matches?.(entry) !== false);
+}
+
+/** An entry of a kind that is left out has only its kind, so that replication can name that. */
+function decodeListed(item: Value): ConfigEntryRecord {
+  const fields = new Fields(item);
+  const Kind = fields.text("Kind");
+  if (isEntryKind(Kind)) return decodeEntryRecord(fields.value("Entry"), Kind);
+  return { entry: { Kind, Name: "" } as ConfigEntry, createIndex: 0, modifyIndex: 0 };
+}
+
+/** Consul's agents read kinds that are left out, and go on if there are no such entries. */
+function askedKind(fields: Fields): string {
+  const kind = fields.text("Kind");
+  return omittedKinds.includes(kind) ? kind : entryKindOf(kind);
 }
 
 function withKind(record: ConfigEntryRecord): Encoded {
@@ -131,13 +208,37 @@ function withKind(record: ConfigEntryRecord): Encoded {
 export const serviceConfig: ReadMethod<"serviceConfig"> = {
   method: "ConfigEntry.ResolveServiceConfig",
   kind: "serviceConfig",
-  encode: ({ name, upstreams }): Struct => ({ Name: name, UpstreamIDs: upstreams.map((ID) => ({ ID })) }),
+  encode: ({ name, upstreams, mode = "", meshGatewayMode = "" }): Struct => ({
+    Name: name,
+    Mode: mode,
+    MeshGateway: { Mode: meshGatewayMode },
+    UpstreamServiceNames: upstreams.map(([Name, Peer]) => ({ ServiceName: { Name }, Peer })),
+    UpstreamIDs: upstreams.map(([ID]) => ({ ID })),
+  }),
   decode(fields): QueryOf<"serviceConfig"> {
-    if (fields.list("UpstreamIDs").length > shortRowsMax) throw rejected(`A proxy may have at most ${shortRowsMax} upstreams`);
-    const upstreams = structs(fields, "UpstreamIDs").map((upstream) => upstream.text("ID"));
-    return { kind: "serviceConfig", name: fields.text("Name"), upstreams };
+    const isLegacy = !fields.map.has("UpstreamServiceNames");
+    const field = isLegacy ? "UpstreamIDs" : "UpstreamServiceNames";
+    if (fields.list(field).length > shortRowsMax) throw rejected(`A proxy may have at most ${shortRowsMax} upstreams`);
+    return {
+      kind: "serviceConfig",
+      name: fields.text("Name"),
+      upstreams: structs(fields, field).map((each) => [
+        each.text("ID") || each.fields("ServiceName").text("Name"),
+        each.text("Peer"),
+      ]),
+      mode: fields.text("Mode"),
+      meshGatewayMode: fields.fields("MeshGateway").text("Mode"),
+      isLegacy,
+    };
   },
-  encodeAnswer: (answer) => encodeShaped(serviceConfigShape, answer),
+  encodeAnswer(answer, { isLegacy }) {
+    if (!isLegacy) return encodeShaped(serviceConfigShape, answer);
+    const UpstreamIDConfigs = (answer.UpstreamConfigs ?? []).flatMap(
+      ({ Upstream, Config: { mesh_gateway: _, ...Config } = {} }) =>
+        Upstream?.Peer ? [] : [{ Upstream: { ID: Upstream?.ServiceName?.Name ?? "" }, Config }],
+    );
+    return encodeShaped(serviceConfigShape, { ...answer, UpstreamConfigs: null, UpstreamIDConfigs });
+  },
   pack: (fields, meta) => packed({ ...meta, ...fields }),
   *unpack(values) {
     yield;

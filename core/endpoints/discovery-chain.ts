@@ -10,13 +10,15 @@ export const discoveryChain: ReadMethod<"discoveryChain"> = {
   encode: ({ service, compileIn, overrides }) => ({
     Name: service,
     EvaluateInDatacenter: compileIn,
+    EvaluateInPartition: "",
     ...encodeShaped(overridesShape, overrides),
   }),
   decode(fields, datacenter) {
     const service = fields.text("Name");
     if (service === "") throw rejected("Must provide service name");
     const compileIn = fields.text("EvaluateInDatacenter") || datacenter;
-    return { kind: "discoveryChain", service, compileIn, useIn: datacenter, overrides: decodeShaped(overridesShape, fields.map) };
+    const legacy = !fields.map.has("EvaluateInPartition") && { legacyUseIn: datacenter };
+    return { kind: "discoveryChain", service, compileIn, ...legacy, overrides: decodeShaped(overridesShape, fields.map) };
   },
   encodeAnswer: (chain) => ({ Chain: encodeShaped(chainShape, chain) }),
   decodeAnswer: (fields) => decodeShaped(chainShape, fields.value("Chain")) as DiscoveryChain,

@@ -1,11 +1,13 @@
-/** Intention.…: the methods Upsert, DeleteBetween and Replace are our own. */
+/**
+ * Consul's service Intention. A request of Consul 1.8 lacks the fields `Exact` and `Legacy`, and
+ * gets the intentions as that version can obey them.
+ */
 import {
   checkSourceType,
   intentionDelete,
   intentionIdFault,
   intentionNotFound,
   intentionPut,
-  intentionsReplace,
   notDeleted,
   type IdAndTimeSource,
 } from "../api/intentions.ts";
@@ -16,24 +18,27 @@ import { type Fields, textOf } from "../codec/fields.ts";
 import { encodeList, type Value } from "../codec/msgpack.ts";
 import { defaultIntentionAction } from "../config/acl.ts";
 import { endFields } from "../connect/intentions.ts";
-import { checkSourceCount } from "../connect/service-intentions.ts";
-import type { RpcCall, RpcHandler } from "../rpc/server.ts";
-import { rejected, unreachable } from "../types/errors.ts";
+import type { IntentionDraft } from "../connect/intention-rules.ts";
+import type { RpcCall } from "../rpc/server.ts";
+import { rejected } from "../types/errors.ts";
+import { emptyRead } from "./config-entry.ts";
 import { decodeDraft, decodeEnd, decodeEnds, decodeIntention, encodeEnd, encodeIntention } from "./wire/intention.ts";
 import { type Call, type HandlerContext, type NamedHandler, write, writeCall } from "./dispatch/method.ts";
-import { listAnswers, type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
+import { listAnswers, type ReadMethod, readHandler, readHandlers } from "./dispatch/read-method.ts";
 import { decodeFilter } from "./dispatch/selection.ts";
 import { listOrNil, pointer, structList, structs } from "./wire/values.ts";
 
 const intention: ReadMethod<"intention"> = {
   method: "Intention.Get",
   kind: "intention",
-  encode: ({ id }) => ({ IntentionID: id }),
+  encode: ({ id, between }) => ({ IntentionID: id, Exact: between ? endFields(between) : null }),
   decode(fields) {
+    const exact = pointer(fields, "Exact");
+    if (exact !== undefined) return { kind: "intention", id: "", between: decodeEnds(exact) };
     const id = fields.text("IntentionID");
     const fault = intentionIdFault(id);
     if (fault !== undefined) throw rejected(fault);
-    return { kind: "intention", id };
+    return { kind: "intention", id, isLegacy: !fields.map.has("Exact") };
   },
   encodeAnswer(answer) {
     const found = unlessHidden(answer);
@@ -46,19 +51,16 @@ const intention: ReadMethod<"intention"> = {
 const intentions: ReadMethod<"intentions"> = {
   method: "Intention.List",
   kind: "intentions",
-  encode: ({ between, isForEntries }) => ({
-    ...(between && { Between: endFields(between) }),
-    ...(isForEntries && { ForEntries: true }),
-  }),
-  decode(fields) {
-    const between = pointer(fields, "Between");
-    const isForEntries = fields.flag("ForEntries");
-    return { kind: "intentions", ...decodeFilter(fields), ...(between && { between: decodeEnds(between) }), isForEntries };
-  },
+  encode: () => ({ Legacy: false }),
+  decode: (fields) => ({ kind: "intentions", ...decodeFilter(fields), isLegacy: !fields.map.has("Legacy") }),
+  pack: (fields, meta) => ({ ...meta, ...fields, DataOrigin: "config" }),
   ...listAnswers<IntentionRecord>("Intentions", encodeIntention, decodeIntention),
   // A real agent would show nil as null.
   encodeAnswer: (found) => ({ Intentions: found.map(encodeIntention) }),
 };
+
+/** A secondary datacenter waits until no intention is left outside the config entries. */
+const unmigrated = emptyRead("Intention.List", { Intentions: [], DataOrigin: "legacy" });
 
 const encodeMatched = (found: readonly IntentionRecord[]) => listOrNil(found.map(encodeIntention));
 const decodeMatched = (list: Value) => structList(list).map(decodeIntention);
@@ -66,13 +68,13 @@ const decodeMatched = (list: Value) => structList(list).map(decodeIntention);
 const intentionMatch: ReadMethod<"intentionMatch"> = {
   method: "Intention.Match",
   kind: "intentionMatch",
-  encode: ({ side, ends }) => ({ Match: { Entries: ends.map(encodeEnd), Type: side } }),
+  encode: ({ side, ends }) => ({ Match: { Entries: ends.map(encodeEnd), Type: side }, Exact: null }),
   decode(fields) {
     const match = fields.fields("Match");
     const side = match.text("Type");
     if (side !== "source" && side !== "destination") throw rejected("Match.Type must be one of 'source' or 'destination'");
     checkMatchedNames(match.list("Entries").length);
-    return { kind: "intentionMatch", side, ends: structs(match, "Entries").map(decodeEnd) };
+    return { kind: "intentionMatch", side, ends: structs(match, "Entries").map(decodeEnd), isLegacy: !fields.map.has("Exact") };
   },
   encodeAnswer: (lists) => ({ Matches: lists.map(encodeMatched) }),
   decodeAnswer: (fields) => fields.list("Matches").map(decodeMatched),
@@ -108,60 +110,36 @@ export function intentionHandlers(served: HandlerContext & IdAndTimeSource): rea
     ...intentionCheck,
     decode: (...given) => ({ ...intentionCheck.decode(...given), defaultAction: defaultIntentionAction(served.config().acl) }),
   };
-  const writing =
-    (commandOf: (args: Fields) => Command | Promise<Command>): RpcHandler =>
-    async (args, call) =>
-      replyOf(await write(served, await commandOf(args), args, call));
   return [
     ...readHandlers(served, check),
+    ["Intention.List", (args, call) => readHandler(served, args.flag("Legacy") ? unmigrated : intentions)(args, call)],
     ["Intention.Apply", (args, call) => apply(served, args, call)],
-    ["Intention.Upsert", writing((args) => intentionPut(served, "upsert", decodeDraft(args.fields("Intention"))))],
-    ["Intention.DeleteBetween", writing((args) => ({ kind: "intentionDeleteBetween", ...decodeEnds(args) }))],
-    ["Intention.Replace", writing((args) => decodeReplace(served, args))],
   ];
 }
 
-type IntentionCommand = ConnectCommandOf<"intentionPut" | "intentionDelete" | "intentionDeleteBetween" | "intentionsReplace">;
+type IntentionCommand = ConnectCommandOf<"intentionPut" | "intentionDelete" | "intentionDeleteBetween">;
 
 export function intentionCall(command: IntentionCommand): Call<CommandResult> {
-  const stored = (reply: Value): CommandResult => ({ kind: "stored", id: textOf(reply, "ID") });
-  const took = (reply: Value): CommandResult => ({ kind: "took", effect: reply === true });
-  switch (command.kind) {
-    case "intentionPut": {
-      const { mode, intention } = command;
-      const args = { Op: mode, Intention: encodeIntention(mode === "update" ? intention : { ...intention, id: "" }) };
-      return writeCall(mode === "upsert" ? "Intention.Upsert" : "Intention.Apply", args, stored);
-    }
-    case "intentionDelete":
-      return writeCall("Intention.Apply", { Op: "delete", Intention: { ID: command.id } }, () => took(true));
-    case "intentionDeleteBetween":
-      return writeCall("Intention.DeleteBetween", endFields(command), took);
-    case "intentionsReplace": {
-      const { destination, intentions, index = null } = command;
-      const args = { Destination: encodeEnd(destination), Intentions: intentions.map(encodeIntention), Index: index };
-      return writeCall("Intention.Replace", args, took);
-    }
-    default:
-      return unreachable(command);
+  if (command.kind !== "intentionPut") {
+    const Intention = command.kind === "intentionDelete" ? { ID: command.id } : endFields(command);
+    return writeCall("Intention.Apply", { Op: "delete", Intention }, () => ({ kind: "took", effect: true }));
   }
+  const { mode, intention } = command;
+  const args = { Op: mode, Intention: encodeIntention(mode === "update" ? intention : { ...intention, id: "" }) };
+  return writeCall("Intention.Apply", args, (reply) => ({ kind: "stored", id: textOf(reply, "ID") }));
 }
 
-/** Returns the ID. */
-async function apply(served: HandlerContext & IdAndTimeSource, args: Fields, call: RpcCall): Promise<string | boolean> {
-  const [op, draft] = [args.text("Op"), decodeDraft(args.fields("Intention"))];
-  if (op === "create" || op === "update") return replyOf(await write(served, intentionPut(served, op, draft), args, call));
+/** Returns the ID of the intention, if it has one. */
+async function apply(served: HandlerContext & IdAndTimeSource, args: Fields, call: RpcCall): Promise<string> {
+  const draft = decodeDraft(args.fields("Intention"));
+  const result = await write(served, commandOf(served, args.text("Op"), draft), args, call);
+  if (result.kind === "took" && !result.effect && draft.id !== "") throw notDeleted(draft.id);
+  return result.kind === "stored" ? result.id : draft.id;
+}
+
+function commandOf(stamping: IdAndTimeSource, op: string, draft: IntentionDraft): Command {
+  if (op === "create" || op === "update" || op === "upsert") return intentionPut(stamping, op, draft);
   if (op !== "delete") throw rejected(`Invalid Intention operation: ${op}`);
-  if (!replyOf(await write(served, intentionDelete(draft.id), args, call))) throw notDeleted(draft.id);
-  return draft.id;
-}
-
-function decodeReplace(stamping: IdAndTimeSource, args: Fields): Promise<Command> {
-  checkSourceCount(args.list("Intentions").length);
-  const given = { destination: decodeEnd(args.fields("Destination")), drafts: structs(args, "Intentions").map(decodeDraft) };
-  return intentionsReplace(stamping, given, args.value("Index") === null ? undefined : args.unsigned("Index"));
-}
-
-/** The stored ID, or whether the command took effect. */
-function replyOf(result: CommandResult): string | boolean {
-  return result.kind === "stored" ? result.id : result.kind === "took" && result.effect;
+  const { id, source, destination } = draft;
+  return id === "" && destination.name !== "" ? { kind: "intentionDeleteBetween", source, destination } : intentionDelete(id);
 }

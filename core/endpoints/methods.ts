@@ -5,7 +5,7 @@ import { aclReadMethods } from "./acl-reads.ts";
 import { caRoots } from "./connect-ca.ts";
 import { deregisterCall, nodes, nodeServices, registerCall, serviceInstances, services } from "./catalog.ts";
 import { changes, kvHistory, kvHistoryRules, setHistoryCall } from "./changes.ts";
-import { configEntries, configEntry, deleteEntryCall, putEntryCall, serviceConfig } from "./config-entry.ts";
+import { configEntries, configEntry, deleteEntryCalls, putEntryCall, serviceConfig } from "./config-entry.ts";
 import { coordinate, coordinateCall, coordinates } from "./coordinate.ts";
 import { discoveryChain } from "./discovery-chain.ts";
 import { gatewayDump, gatewayServices } from "./gateways.ts";
@@ -91,11 +91,10 @@ export function callsFor(command: Command): readonly Call<CommandResult>[] {
     case "configEntryPut":
       return [putEntryCall(command)];
     case "configEntryDelete":
-      return [deleteEntryCall(command)];
+      return deleteEntryCalls(command);
     case "intentionPut":
     case "intentionDelete":
     case "intentionDeleteBetween":
-    case "intentionsReplace":
       return [intentionCall(command)];
     case "kv":
       return [kvCall(command.op)];

@@ -5,27 +5,36 @@
 import {
   type ConfigEntry,
   type ConfigEntryRecord,
-  entryShapes,
+  entryKinds,
   foldedKey,
   type Intention,
   intentionsKind,
-  intentionsReplace,
+  idOf,
+  isEntryKind,
+  omittedKinds,
   isPrimary,
   type LeaderRoutine,
   Replication,
   type ReplicationOptions,
-  type IdAndTimeSource,
 } from "../../core/agent/extension.ts";
 import type { AgentConfig, Command } from "../../core/plugin/mod.ts";
+import { knowsLaterKinds } from "./later-kinds.ts";
 import { type CopiedList, tableCopy, type TableCopyOptions } from "./table-copy.ts";
 
-interface ConfigEntryRoutineOptions extends ReplicationOptions, TableCopyOptions, IdAndTimeSource {
+interface ConfigEntryRoutineOptions extends ReplicationOptions, TableCopyOptions {
   readonly currentConfig: () => Pick<AgentConfig, "bootstrapEntries">;
 }
 
 export function configEntryRoutine(options: ConfigEntryRoutineOptions): LeaderRoutine {
-  if (!isPrimary(options.config)) return new Replication(options, "Config entry", (asking) => tableCopy(options, copied, asking));
-  return { initialize: () => bootstrap(options), reconfigure: () => bootstrap(options) };
+  if (isPrimary(options.config)) return { initialize: () => bootstrap(options), reconfigure: () => bootstrap(options) };
+  const named = new Set<string>();
+  const copied = copiedEntries([...entryKinds.filter((kind) => kind !== intentionsKind), ...omittedKinds], (kind) => {
+    if (named.size === named.add(kind).size) return;
+    options.logger.log("warn", "The primary datacenter has config entries of a kind that is not supported. They are not copied", {
+      kind,
+    });
+  });
+  return new Replication(options, "Config entry", (asking) => tableCopy(options, copied, asking));
 }
 
 /** An entry that does not fit the others is logged, because it must not keep a leader from work. */
@@ -40,48 +49,60 @@ async function bootstrap(options: ConfigEntryRoutineOptions): Promise<void> {
         error: result.message,
       });
   }
-  const entries = currentConfig().bootstrapEntries;
-  for (const draft of entries.filter((entry) => "drafts" in entry))
-    await write(intentionsKind, draft.destination.name, await intentionsReplace(options, draft, 0));
-  for (const entry of foundationsFirst(entries.filter((entry) => "Kind" in entry))) {
+  for (const entry of foundationsFirst(currentConfig().bootstrapEntries)) {
     const { Kind: entryKind, Name: name } = entry;
     const { answer } = await store.read<"configEntry">({ kind: "configEntry", entryKind, name }, { consistency: "stale" });
     if (answer === undefined) await write(entryKind, name, { kind: "configEntryPut", entry, index: 0 });
   }
 }
 
-const copied: CopiedList<"configEntries"> = {
-  query: { kind: "configEntries", entryKind: "" },
-  keyOf: ({ entry }) => foldedKey(entry.Kind, entry.Name),
-  commandsFor({ changed, gone }) {
-    const ordered = (records: readonly ConfigEntryRecord[]) => foundationsFirst(records.map(({ entry }) => entry));
-    const put = (entry: ConfigEntry): Command => ({ kind: "configEntryPut", entry, isCopy: true });
-    const remove = ({ Kind, Name }: ConfigEntry): Command => ({
-      kind: "configEntryDelete",
-      entryKind: Kind,
-      name: Name,
-      isCopy: true,
-    });
-    return [...ordered(changed).map(put), ...ordered(gone).reverse().map(remove)];
-  },
-};
-
-function foundationsFirst(entries: readonly ConfigEntry[]): ConfigEntry[] {
-  return Object.keys(entryShapes).flatMap((kind) => entries.filter((entry) => entry.Kind === kind));
+function copiedEntries(kinds: readonly string[], onOmitted?: (kind: string) => void): CopiedList<"configEntries"> {
+  return {
+    query: { kind: "configEntries", entryKinds: kinds },
+    keyOf: ({ entry: { Kind, Name } }) => (Kind === intentionsKind ? Name : foldedKey(Kind, Name)),
+    commandsFor({ changed, gone }) {
+      for (const { entry } of changed) if (!isEntryKind(entry.Kind)) onOmitted?.(entry.Kind);
+      const ordered = (records: readonly ConfigEntryRecord[]) => foundationsFirst(records.map(({ entry }) => entry));
+      const put = (entry: ConfigEntry): Command => ({ kind: "configEntryPut", entry, isCopy: true });
+      const remove = ({ Kind, Name }: ConfigEntry): Command => ({
+        kind: "configEntryDelete",
+        entryKind: Kind,
+        name: Name,
+        isCopy: true,
+      });
+      return [...ordered(changed).map(put), ...ordered(gone).reverse().map(remove)];
+    },
+  };
 }
 
-/** A secondary datacenter copies the intentions of the primary one. */
+/** Leaves out the kinds that are not supported. */
+function foundationsFirst(entries: readonly ConfigEntry[]): ConfigEntry[] {
+  return entryKinds.flatMap((kind) => entries.filter((entry) => entry.Kind === kind));
+}
+
+/** A secondary datacenter copies the primary's intentions: as entries, or one by one from Consul 1.8. */
 export function intentionRoutine(options: ReplicationOptions & TableCopyOptions): LeaderRoutine {
-  return new Replication(options, "Intention", (asking) => tableCopy(options, copiedIntentions, asking));
+  return new Replication<"rows">(options, "Intention", (asking) => {
+    let copy = tableCopy(options, copiedEntries([intentionsKind]), asking);
+    return {
+      tables: copy.tables,
+      async update() {
+        if (!(await knowsLaterKinds(options.datacenters.store(asking.datacenter), asking)))
+          copy = tableCopy(options, copiedIntentions, asking);
+        return copy.update();
+      },
+      changeOf: (table, minIndex) => copy.changeOf(table, minIndex),
+    };
+  });
 }
 
 /** Denials come first and go last, so that a half-made copy errs towards denying. */
 export const copiedIntentions: CopiedList<"intentions"> = {
   query: { kind: "intentions" },
-  keyOf: ({ id }) => id,
+  keyOf: idOf,
   commandsFor: ({ changed, gone }) => [
     ...beginningWith("deny", changed).map((intention): Command => ({ kind: "intentionPut", mode: "copy", intention })),
-    ...beginningWith("allow", gone).map(({ id }): Command => ({ kind: "intentionDelete", id })),
+    ...beginningWith("allow", gone).map((row): Command => ({ kind: "intentionDelete", id: idOf(row) })),
   ],
 };
 

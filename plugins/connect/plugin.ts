@@ -37,7 +37,6 @@ import { caRoutes } from "./routes/ca.ts";
 import { configRoutes } from "./routes/config.ts";
 import { discoveryChainRoutes } from "./routes/discovery-chain.ts";
 import { intentionRoutes } from "./routes/intentions.ts";
-import { serviceIntentionsView } from "./routes/service-intentions.ts";
 
 export interface ConnectApi {
   readonly ca: CaApi;
@@ -63,7 +62,7 @@ export function connectRoutes(context: ApiContext, { ca, leafCertificates }: Con
   return [
     ...authorizeRoutes(context),
     ...caRoutes(context, ca, leafCertificates),
-    ...configRoutes(context, new Map([serviceIntentionsView(context)])),
+    ...configRoutes(context),
     ...discoveryChainRoutes(context),
     ...intentionRoutes(context),
   ];

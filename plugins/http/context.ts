@@ -78,6 +78,7 @@ interface SharedFields<Kind extends QueryKind> {
     items: Iterable<ItemOf<Kind> | undefined>,
     meta: () => ReadMeta,
     pretty: boolean,
+    consistency: string | undefined,
   ) => Generator<undefined, RenderedBody, undefined>;
   /**
    * Whether replies have the header X-Consul-Effective-Consistency. Catalog and health reads have
@@ -170,7 +171,7 @@ function sharedRead<Kind extends QueryKind>(
       render: (answer, meta) =>
         render?.(answer, meta, pretty, shown) ??
         rendered(200, jsonBody(listJson(answer as readonly ItemOf<Kind>[], list as JsonList<ItemOf<Kind>>), pretty), meta, shown),
-      ...(renderLong && { renderLong: (items, meta) => renderLong(items, meta, pretty) }),
+      ...(renderLong && { renderLong: (items, meta) => renderLong(items, meta, pretty, shown) }),
       ...(parts && { renderLong: (items, meta) => renderedObject(items, meta, parts, { pretty, consistency: shown }) }),
       ...(list && { renderLong: (items, meta) => renderedList(items, meta, list, { pretty, consistency: shown }) }),
     },

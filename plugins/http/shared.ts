@@ -123,16 +123,21 @@ export function* renderedObject<Item>(
   return rendered(200, yield* joined(pieces), meta(), consistency);
 }
 
-export type RenderLong<Item> = (items: Iterable<Item | undefined>, meta: () => ReadMeta, pretty: boolean) => Steps<RenderedBody>;
+export type RenderLong<Item> = (
+  items: Iterable<Item | undefined>,
+  meta: () => ReadMeta,
+  pretty: boolean,
+  consistency?: string,
+) => Steps<RenderedBody>;
 
 /** Renders short answers with the same steps as long ones. */
 export function renderers<Item>(renderLong: RenderLong<Item>): {
   readonly renderLong: RenderLong<Item>;
-  readonly render: (items: readonly Item[], meta: ReadMeta, pretty: boolean) => RenderedBody;
+  readonly render: (items: readonly Item[], meta: ReadMeta, pretty: boolean, consistency?: string) => RenderedBody;
 } {
   return {
     renderLong,
-    render: (items: readonly Item[], meta: ReadMeta, pretty: boolean) => finish(renderLong(items, () => meta, pretty)),
+    render: (items, meta, pretty, consistency) => finish(renderLong(items, () => meta, pretty, consistency)),
   };
 }
 

@@ -1,5 +1,5 @@
 /** Derives schemas from the types with which the agent decodes bodies and writes config entries. */
-import type { Shape } from "../../core/connect/entry-schema.ts";
+import type { Shape } from "../../core/connect/entry-shapes.ts";
 import type { JsonObject } from "../../core/plugin/mod.ts";
 import type { GoType } from "../http/extension.ts";
 import type { DecodedBody } from "./operation.ts";
@@ -90,7 +90,9 @@ export function shapeSchema(shape: Shape, more: json.Fields = {}): Schema {
       const derived = Object.fromEntries(fields.map(([name, field]) => [`${name}?`, shapeSchema(field)]));
       return json.object({ ...more, ...derived });
     }
+    case "time":
+      return json.time;
     default:
-      return scalars[shape.kind];
+      return shape.shownAs === "nanoseconds" ? json.either(json.int64, scalars.duration) : scalars[shape.kind];
   }
 }

@@ -4,6 +4,7 @@
  * has the key "in/snapshot"; the key "in/log" and the service "web" came after that. From format 2
  * on, snapshot and log each have a prepared query, a config entry and an intention of their name.
  * From format 3 on, each switches the history on for its key, which had the value "first" before.
+ * From format 4 on, the intentions have no ID.
  */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -112,6 +112,7 @@ function onPreparedQuery(id: string, rows: Rows): readonly Permission[] | undefi
 }
 
 function onConfigEntry(kind: EntryKind, name: string, rows: Rows): readonly Permission[] {
+  if (kind === "service-intentions") return [toWrite("intention", name)];
   if (!kind.startsWith("service-")) return [{ resource: "mesh", action: "write" }];
   return [toWrite("service", name), ...stored("service", rows.configEntry(kind, name)?.entry.Name)];
 }

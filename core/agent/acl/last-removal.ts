@@ -13,6 +13,7 @@ const kindsOf = {
   session: ["session"],
   secret: [],
   intention: [],
+  "jwt-provider": [],
   query: [],
 } as const;
 

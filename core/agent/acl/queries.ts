@@ -2,7 +2,7 @@
 import type { Authorizer, Permission } from "../../acl/authorizer.ts";
 import type { Query } from "../../catalog/model/queries.ts";
 import type { ConnectQuery } from "../../catalog/model/connect-records.ts";
-import type { Subject } from "../../catalog/model/result-filter.ts";
+import { type Subject, subjectOfKind } from "../../catalog/model/result-filter.ts";
 import { underlying } from "../../catalog/query/since.ts";
 import { unreachable } from "../../types/errors.ts";
 
@@ -108,14 +108,18 @@ function connectPermissions(query: ConnectQuery): RequiredPermissions {
       return { rows: ["query"] };
     case "preparedInstances":
       return { rows: ofCatalog, about: ["service", query.service] };
+    case "configEntry": {
+      const subject = subjectOfKind(query.entryKind);
+      if (subject === undefined) return { rows: none };
+      if (subject === "jwt-provider") return { rows: [subject] };
+      return { demands: { resource: subject, action: "read", name: query.name }, rows: [subject] };
+    }
     case "serviceConfig":
-    case "configEntry":
-      if (query.kind === "configEntry" && query.entryKind === "proxy-defaults") return { rows: none };
       return { demands: { resource: "service", action: "read", name: query.name }, rows: ["service"] };
     case "discoveryChain":
       return { demands: { resource: "service", action: "read", name: query.service }, rows: none };
     case "configEntries":
-      return { rows: ["service"] };
+      return { rows: [...new Set(query.entryKinds.flatMap((kind) => subjectOfKind(kind) ?? []))] };
     case "intention":
     case "intentions":
       return { rows: ["intention"] };
@@ -144,9 +148,20 @@ export function mayAsk(authorizer: Authorizer, { demands, demandsEach }: Require
 export function seesAll(authorizer: Authorizer, { rows, prefix, listsKeys }: RequiredPermissions): boolean {
   if (listsKeys && !authorizer.allowsAll("key", "list")) return false;
   for (const subject of rows) {
-    if (subject === "secret" || !authorizer.allowsAll(subject, "read", prefix)) return false;
+    if (subject === "secret") return false;
+    if (subject === "jwt-provider" ? !readsProviders(authorizer) : !authorizer.allowsAll(subject, "read", prefix)) return false;
     // Prepared queries hold secrets.
     if (subject === "query" && !authorizer.allows("acl", "write")) return false;
   }
   return true;
+}
+
+/** Every proxy needs the JWT providers, so the permission to write any service is enough. */
+export function readsProviders(authorizer: Authorizer): boolean {
+  // No rule names a service that is called NUL, so the default decides about it.
+  return (
+    authorizer.allows("mesh", "read") ||
+    authorizer.hasRuleBelow("service", "write", "") ||
+    authorizer.allows("service", "write", "\0")
+  );
 }

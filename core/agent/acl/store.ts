@@ -261,7 +261,7 @@ export class AclStore implements StoreApi {
 /** Readers with equal permissions share the error for a hidden row, so each gets its own denial. */
 function withAccessor(error: unknown, { accessor }: Caller, { rows: [resource] }: RequiredPermissions): unknown {
   if (!(error instanceof AgentError) || error.cause !== "hidden" || resource === undefined || resource === "secret") return error;
-  return denial(accessor, { resource, action: "read" });
+  return denial(accessor, { resource: resource === "jwt-provider" ? "mesh" : resource, action: "read" });
 }
 
 /**

@@ -21,7 +21,7 @@ import type { LogIndex } from "../../types/ids.ts";
 import { hiddenSecret } from "../../acl/secrets.ts";
 import { lastRemoval } from "./last-removal.ts";
 import { isOmitted, hidden } from "./gets.ts";
-import { requiredPermissions } from "./queries.ts";
+import { readsProviders, requiredPermissions } from "./queries.ts";
 import type { AuthMethodRecord, Grants, TokenRecord } from "../../catalog/model/acl-records.ts";
 import { hasExpired } from "./callers.ts";
 
@@ -96,7 +96,7 @@ export class View implements CatalogView, Visibility {
   }
 
   shows(subject: Subject, name: string): boolean {
-    return this.#authorizer.allows(subject, "read", name);
+    return subject === "jwt-provider" ? readsProviders(this.#authorizer) : this.#authorizer.allows(subject, "read", name);
   }
 
   showsKeysBelow(prefix: string): boolean {

@@ -11,7 +11,7 @@ import type { CacheApi } from "../../api/cache.ts";
 import { type RegistrationSource, tokenOf } from "../../api/local.ts";
 import type { QueryOf } from "../../catalog/model/queries.ts";
 import type { ServiceFields } from "../../catalog/model/records.ts";
-import { type ServiceConfig, upstreamServices, withServiceConfig } from "../../connect/service-config.ts";
+import { requestOf, type ServiceConfig, withServiceConfig } from "../../connect/service-config.ts";
 import { pause } from "../../ports/clock.ts";
 import type { Clock, Logger } from "../../ports/mod.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
@@ -87,11 +87,14 @@ export class CentralConfig implements ServiceDefaults {
   merged(service: ServiceFields): ServiceFields {
     const defaults = this.#defaults.get(service.id);
     if (service.kind === "" || defaults?.name !== nameOf(service)) return service;
-    const given = service.proxy ?? {};
-    const own = this.#unmerged.get(given) ?? given;
+    const own = this.#registered(service);
     const proxy = withServiceConfig(own, defaults.config);
     this.#unmerged.set(proxy, own);
     return { ...service, proxy: Object.keys(proxy).length === 0 ? undefined : proxy };
+  }
+
+  #registered({ proxy = {} }: ServiceFields): JsonObject {
+    return this.#unmerged.get(proxy) ?? proxy;
   }
 
   /** Acts a moment later, because a reload removes all services and adds them again at once. */
@@ -116,7 +119,7 @@ export class CentralConfig implements ServiceDefaults {
 
   #questionOf(service: ServiceFields, registrant: RegistrationSource): Question {
     const { tokens } = this.#options;
-    const query = { kind: "serviceConfig", name: nameOf(service), upstreams: upstreamServices(service.proxy ?? {}) } as const;
+    const query = { kind: "serviceConfig", ...requestOf(nameOf(service), this.#registered(service)) } as const;
     return { query, token: tokenOf(registrant, tokens) || tokens.get("agent") };
   }
 

@@ -32,6 +32,7 @@ export function serverTags(config: AgentConfig, nodeId: string, pool: "lan" | "w
     port: String(ports.server),
     acls: config.acl.isEnabled ? "1" : "0",
     ft_fs: "1",
+    ft_si: "1",
     ...(pool === "lan" ? { wan_join_port: String(ports.serfWan) } : {}),
     ...(config.tls.rpc.caFile || config.tls.rpc.caPath ? { use_tls: "1" } : {}),
     ...(config.bootstrap ? { bootstrap: "1" } : {}),

@@ -1,16 +1,15 @@
 /** Config entries: one for each kind and name. */
-import type { EntryKind } from "../../connect/config-entries.ts";
-import { commonShape, entryShapes } from "../../connect/entry-schema.ts";
 import { resolveServiceConfig } from "../../connect/service-config.ts";
+import { entryRecordOf, type IntentionsEntry, intentionsKind, intentionsOf } from "../../connect/service-intentions.ts";
 import { filterBudget } from "../../types/budget.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { filtered } from "../../types/steps.ts";
+import { filtered, type Steps } from "../../types/steps.ts";
 import { checkEntries, type EntryChange, entryFinder } from "./entry-checks.ts";
 import { markLinks } from "./gateways.ts";
-import { selectorsOf } from "../filter/entry-fields.ts";
-import { compileFilter } from "../filter/filter.ts";
+import { intentionsEntry, putIntentionsEntry } from "./intentions.ts";
+import { entryFilter } from "../filter/entry-fields.ts";
 import { successorOf, underTopic } from "../tables/plain-table.ts";
-import type { Answers, Evaluation, QueryOf, Selecting } from "../model/queries.ts";
+import { type Answers, atLeastOne, type Evaluation, type QueryOf, type Selecting } from "../model/queries.ts";
 import type { ConfigEntryRecord, ConnectCommandOf } from "../model/connect-records.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
 import { foldedKey } from "../tables/table.ts";
@@ -20,30 +19,45 @@ import { topics } from "../tables/watch.ts";
 /** A list with more JSON than this takes longer than a turn to render. */
 const shortListLengthMax = 32 * 1024;
 
-/** False if the entry has another index than expected. */
+/**
+ * False if the entry has another index than expected. As in Consul, a command that asks for what is
+ * there already succeeds with any index.
+ */
 export function putConfigEntry(tables: Tables, index: LogIndex, command: ConnectCommandOf<"configEntryPut">): boolean {
-  const { entry } = command;
-  const before = tables.configEntries.get(foldedKey(entry.Kind, entry.Name));
-  if (command.index !== undefined && command.index !== (before?.modifyIndex ?? 0)) return false;
+  const before = findEntry(tables, command.entry.Kind, command.entry.Name);
+  const entry = command.entry.Kind === intentionsKind ? asRead(command.entry) : command.entry;
   const after = successorOf(before, { entry }, index);
   if (after === undefined) return true;
-  tables.configEntries.put(after);
+  if (command.index !== undefined && command.index !== (before?.modifyIndex ?? 0)) return false;
+  if (command.entry.Kind === intentionsKind) putIntentionsEntry(tables, index, command.entry);
+  else tables.configEntries.put(after);
   afterChange(tables, index, { before: before?.entry, after: entry }, command.isCopy);
   return true;
 }
 
-/** False if the entry is missing, or has another index than expected. */
+function asRead(entry: IntentionsEntry): IntentionsEntry {
+  return entryRecordOf(intentionsOf(entry).map((row) => ({ ...row, createIndex: 0, modifyIndex: 0 })))?.entry ?? entry;
+}
+
+/** False if the entry has another index than expected. */
 export function deleteConfigEntry(tables: Tables, index: LogIndex, command: ConnectCommandOf<"configEntryDelete">): boolean {
-  const key = foldedKey(command.entryKind, command.name);
-  const before = tables.configEntries.get(key);
-  if (before === undefined || (command.index !== undefined && command.index !== before.modifyIndex)) return false;
-  tables.configEntries.delete(key);
+  const { entryKind: Kind, name: Name } = command;
+  const before = findEntry(tables, Kind, Name);
+  if (before === undefined) return true;
+  if (command.index !== undefined && command.index !== before.modifyIndex) return false;
+  if (Kind === intentionsKind) putIntentionsEntry(tables, index, { Kind, Name });
+  else tables.configEntries.delete(foldedKey(Kind, Name));
   afterChange(tables, index, { before: before.entry, after: undefined }, command.isCopy);
   return true;
 }
 
+export function findEntry(tables: Tables, kind: string, name: string): ConfigEntryRecord | undefined {
+  return kind === intentionsKind ? intentionsEntry(tables, name) : tables.configEntries.get(foldedKey(kind, name));
+}
+
 function afterChange(tables: Tables, index: LogIndex, change: EntryChange, isCopy = false): void {
   if (!isCopy) checkEntries(tables, change);
+  if ((change.before ?? change.after)?.Kind === intentionsKind) return;
   tables.bump(topics.configEntries, index);
   for (const entry of [change.before, change.after]) {
     if (entry === undefined) continue;
@@ -57,27 +71,43 @@ export function configEntry(
   query: QueryOf<"configEntry">,
   resultFilter?: ResultFilter,
 ): Evaluation<Answers["configEntry"]> {
-  const found = tables.configEntries.get(foldedKey(query.entryKind, query.name));
-  return underNames(tables, [query.name], found && resultFilter?.configEntry(found) === false ? "hidden" : found);
+  const found = findEntry(tables, query.entryKind, query.name);
+  const answer = found && resultFilter?.configEntry(found) === false ? "hidden" : found;
+  if (query.entryKind !== intentionsKind) return underNames(tables, [query.name], answer);
+  return {
+    ...underTopic(tables, topics.intentions, answer),
+    wakes: [topics.intentionsTo(query.name)],
+    stales: [topics.intentions],
+  };
 }
 
 export function configEntries(
   tables: Tables,
-  { entryKind, filter = "" }: QueryOf<"configEntries">,
+  { entryKinds, filter = "" }: QueryOf<"configEntries">,
   resultFilter?: ResultFilter,
 ): Selecting<Answers["configEntries"]> {
-  const selectors = selectorsOf(entryKind === "" ? commonShape : entryShapes[entryKind]);
-  const matches = compileFilter(filter, selectors, filterBudget(tables.isFrozen));
-  const shown = filtered(
-    rowsOf(tables, entryKind),
-    (row) => resultFilter?.configEntry(row) !== false && matches?.(row.entry) !== false,
-  );
-  return underTopic(tables, topics.configEntries, shown);
+  const matches = entryFilter(entryKinds, filter, filterBudget(tables.isFrozen));
+  function* select(): Steps<Answers["configEntries"]> {
+    const rows = storedRows(tables, entryKinds);
+    if (entryKinds.includes(intentionsKind)) {
+      const names = new Set<string>();
+      for (const { destination } of tables.intentions.rows()) {
+        const row = names.has(destination.name) ? undefined : intentionsEntry(tables, destination.name);
+        if (row !== undefined) rows.push(row);
+        names.add(destination.name);
+        yield;
+      }
+    }
+    return yield* filtered(rows, (row) => resultFilter?.configEntry(row) !== false && matches?.(row.entry) !== false);
+  }
+  const wakes = [topics.configEntries, ...(entryKinds.includes(intentionsKind) ? [topics.intentions] : [])];
+  return { index: atLeastOne(tables.maxIndex(...wakes)), answer: select(), wakes, stales: [] };
 }
 
-export function areEntriesLong(tables: Tables, { entryKind }: QueryOf<"configEntries">): boolean {
+export function areEntriesLong(tables: Tables, { entryKinds }: QueryOf<"configEntries">): boolean {
+  if (entryKinds.includes(intentionsKind) && tables.intentions.size > 0) return true;
   let length = 0;
-  for (const { entry } of rowsOf(tables, entryKind)) {
+  for (const { entry } of storedRows(tables, entryKinds)) {
     length += JSON.stringify(entry).length;
     if (length > shortListLengthMax) return true;
   }
@@ -91,14 +121,16 @@ export function serviceConfig(
   resultFilter?: ResultFilter,
 ): Evaluation<Answers["serviceConfig"]> {
   const find = entryFinder(tables, resultFilter);
-  const [global, own] = [find("proxy-defaults", "global"), find("service-defaults", query.name)];
-  const upstreams = new Map(query.upstreams.map((name) => [name, find("service-defaults", name)]));
-  const answer = resolveServiceConfig({ global, own, upstreams });
-  return underNames(tables, ["global", query.name, ...query.upstreams], answer);
+  const asked = new Set<string>();
+  const answer = resolveServiceConfig(query, (kind, name) => {
+    asked.add(name);
+    return find(kind, name);
+  });
+  return underNames(tables, [...asked], answer);
 }
 
-function rowsOf({ configEntries }: Tables, kind: EntryKind | ""): readonly ConfigEntryRecord[] {
-  return kind === "" ? configEntries.rows() : configEntries.rows(kind);
+function storedRows({ configEntries }: Tables, kinds: readonly string[]): ConfigEntryRecord[] {
+  return [...kinds].sort().flatMap((kind) => configEntries.rows(kind));
 }
 
 /** The index is that of the table, but only entries with one of the names wake the readers. */

@@ -1,12 +1,15 @@
 /** Checks that config entries still fit together after one of them has changed. */
 import type { ConfigEntry, EntryKind } from "../../connect/config-entries.ts";
-import type { DiscoveryChain, FindEntry } from "../../connect/discovery-chain.ts";
+import { type DiscoveryChain, type FindEntry, protocolOf } from "../../connect/discovery-chain.ts";
 import { compileChain } from "../../connect/discovery-chain-compiler.ts";
 import { statedLinks, wildcard } from "../../connect/gateways.ts";
+import { endOf, type Intention } from "../../connect/intentions.ts";
+import { type IntentionsEntry, intentionsKind, intentionsOf } from "../../connect/service-intentions.ts";
 import { goQuote } from "../../go/text.ts";
 import { AgentError } from "../../types/errors.ts";
 import { sameData } from "../../types/same.ts";
 import { entryCheckStepsMax } from "../../types/work-limits.ts";
+import { intentionsAt } from "./intentions.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import { foldedKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
@@ -25,9 +28,39 @@ export function checkEntries(tables: Tables, { before, after }: EntryChange): vo
     if (after !== undefined) check.gateway(after);
     return;
   }
+  if (after?.Kind === intentionsKind) check.intentions(after);
+  if (kind === "jwt-provider" && after === undefined) checkUnused(tables, before?.Name);
+  if (kind === intentionsKind || kind === "jwt-provider" || kind === "mesh") return;
+  if (isPermissive(after) && !isPermissive(before) && !entryFinder(tables)("mesh", "mesh")?.AllowEnablingPermissiveMutualTLS)
+    throw new CommandRejected(
+      "MutualTLSMode cannot become permissive: set AllowEnablingPermissiveMutualTLS in the mesh entry first",
+    );
   if (sameData(decisivePart(before), decisivePart(after))) return;
   const changed = kind === "proxy-defaults" ? tables.configEntries.rows().map(({ entry }) => entry) : [after, before];
   check.chainsThrough(changed.filter((entry) => entry !== undefined));
+  if (kind !== "proxy-defaults") return;
+  for (const row of tables.intentions.rows()) if (needsHttp(row)) check.speaksHttp(row.destination.name);
+}
+
+function isPermissive(entry: ConfigEntry | undefined): boolean {
+  return entry !== undefined && "MutualTLSMode" in entry && entry.MutualTLSMode === "permissive";
+}
+
+/** Up to data format 3, intentions with an ID could have permissions whatever the protocol. */
+function needsHttp({ id, permissions }: Intention): boolean {
+  return id === "" && permissions.length > 0;
+}
+
+function providersOf({ jwt, permissions }: Intention): readonly string[] {
+  return [jwt, ...permissions.map(({ JWT }) => JWT)].flatMap((demand) => demand?.Providers ?? []).map(({ Name = "" }) => Name);
+}
+
+function checkUnused(tables: Tables, provider = ""): void {
+  const user = tables.intentions.rows().find((row) => providersOf(row).includes(provider));
+  if (user !== undefined)
+    throw new CommandRejected(
+      `Cannot delete the JWT provider ${goQuote(provider)}: the intentions of ${goQuote(user.destination.name)} use it`,
+    );
 }
 
 /** The part of an entry that can make a chain invalid. Most changes of defaults cannot. */
@@ -55,6 +88,23 @@ class EntryCheck {
     if (Kind === "ingress-gateway") this.#listeners(entry, "exactly");
   }
 
+  intentions(entry: IntentionsEntry): void {
+    const rows = intentionsOf(entry);
+    if (rows.some(needsHttp)) this.speaksHttp(entry.Name);
+    for (const name of new Set(rows.flatMap(providersOf)))
+      if (entryFinder(this.#tables)("jwt-provider", name) === undefined)
+        throw new CommandRejected(`The JWT provider ${goQuote(name)} does not exist. Write its jwt-provider entry first`);
+  }
+
+  /** A proxy for TCP would deny all that the permissions of an intention allow. */
+  speaksHttp(service: string): void {
+    const protocol = protocolOf(entryFinder(this.#tables), service).replace(/^(http2|grpc)$/, "http");
+    if (protocol !== "http")
+      throw new CommandRejected(
+        `service ${goQuote(service)} has protocol ${goQuote(protocol)}, which is incompatible with L7 intentions permissions`,
+      );
+  }
+
   /** Checks all chains and ingress gateways that lead to these entries, also indirectly. */
   chainsThrough(changed: readonly ConfigEntry[]): void {
     const reached = new Set(changed);
@@ -63,6 +113,8 @@ class EntryCheck {
       if (entry.Kind === "ingress-gateway") gateways.push(entry);
       if (!entry.Kind.startsWith("service-") || this.#chains.has(entry.Name)) continue;
       this.#chainOf(entry.Name);
+      if (entry.Kind === "service-defaults" && intentionsAt(this.#tables, "destination", endOf(entry.Name)).some(needsHttp))
+        this.speaksHttp(entry.Name);
       const naming = this.#tables.configEntries.by("named", foldedKey(entry.Name));
       this.#spend(naming.length);
       for (const row of naming) reached.add(row.entry);
@@ -91,7 +143,7 @@ class EntryCheck {
     if (known !== undefined) return known;
     try {
       // Entries hold in all datacenters, so any name serves. Consul's errors have this one.
-      const request = { service, compileIn: "dc1", useIn: "dc1", overrides: {} };
+      const request = { service, compileIn: "dc1", overrides: {} };
       const { chain, steps } = compileChain(request, { find: entryFinder(this.#tables), trustDomain: "" });
       this.#spend(steps);
       this.#chains.set(service, chain);

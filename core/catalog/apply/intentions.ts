@@ -1,9 +1,11 @@
 /**
- * Intentions: at most one from a source to a destination, however the names are spelled. A command
- * finds them only by their exact names, because the caller's permissions were checked for those.
+ * Intentions: at most one from a source to a destination. A command finds them only by their exact
+ * names, because the caller's permissions were checked for those. Either all intentions of a
+ * destination have an ID, or none has.
  */
 import {
   type Ends,
+  endOf,
   type Intention,
   type IntentionEnd,
   intentionText,
@@ -11,12 +13,21 @@ import {
   sameEnd,
   sameEnds,
 } from "../../connect/intentions.ts";
-import { tooManySources } from "../../connect/service-intentions.ts";
+import { intentionsSizeFaults, tooManySources } from "../../connect/entry-rules.ts";
+import {
+  entryIndexes,
+  entryRecordOf,
+  entrySourceOf,
+  type IntentionsEntry,
+  intentionsKind,
+  intentionsOf,
+} from "../../connect/service-intentions.ts";
 import { goQuote } from "../../go/text.ts";
 import type { LogIndex } from "../../types/ids.ts";
+import { isEmpty } from "../../types/json.ts";
+import { sameData } from "../../types/same.ts";
 import { intentionsPerDestinationMax } from "../../types/work-limits.ts";
 import { successorOf } from "../tables/plain-table.ts";
-import type { Indexed } from "../model/records.ts";
 import { nonExistent, CommandRejected } from "../model/command-rejected.ts";
 import type { IntentionRecord, ConnectCommandOf } from "../model/connect-records.ts";
 import { intentionKey } from "../tables/connect-tables.ts";
@@ -30,8 +41,12 @@ export function findIntention(tables: Tables, id: string): IntentionRecord | und
 }
 
 export function intentionBetween(tables: Tables, ends: Ends): IntentionRecord | undefined {
-  const found = tables.intentions.get(intentionKey(ends));
-  return found && sameEnds(found, ends) ? found : undefined;
+  return tables.intentions.get(intentionKey(ends));
+}
+
+/** Among intentions with an ID, names that differ only in case are duplicates. */
+function holderOf(tables: Tables, { source, destination }: Ends): IntentionRecord | undefined {
+  return tables.intentions.rows(...keyParts(destination), ...keyParts(source))[0];
 }
 
 /** The intentions that have exactly this end. */
@@ -49,18 +64,52 @@ function keyParts({ namespace, name }: IntentionEnd): readonly string[] {
   return [foldedKey(namespace), foldedKey(name)];
 }
 
-/** The indexes of the entry that the intentions of one destination form. 0 if there are none. */
-export function entryIndexes(rows: readonly Indexed[]): Indexed {
-  return {
-    createIndex: rows.reduce((first, row) => Math.min(first, row.createIndex), rows[0]?.createIndex ?? 0),
-    modifyIndex: rows.reduce((last, row) => Math.max(last, row.modifyIndex), 0),
-  };
+/** The rows behind the entry with this name. */
+function rowsOfEntry(tables: Tables, name: string): readonly IntentionRecord[] {
+  return (name === "*" ? ["default", "*"] : ["default"]).flatMap((space) =>
+    intentionsAt(tables, "destination", endOf(name, space)),
+  );
+}
+
+export function intentionsEntry(tables: Tables, name: string): ReturnType<typeof entryRecordOf> {
+  return entryRecordOf(rowsOfEntry(tables, name));
+}
+
+/** Replaces the intentions of a destination. All rows get the indexes of the entry. */
+export function putIntentionsEntry(tables: Tables, index: LogIndex, entry: IntentionsEntry): void {
+  const before = rowsOfEntry(tables, entry.Name);
+  const createIndex = entryIndexes(before).createIndex || index;
+  for (const row of before) exchange(tables, index, row, undefined);
+  for (const row of intentionsOf(entry)) exchange(tables, index, undefined, { ...row, createIndex, modifyIndex: index });
+}
+
+/** The entry as it is with one more source, or with another rule for one. It has no IDs. */
+export function entryWith(tables: Tables, intention: Intention): IntentionsEntry {
+  const { source, destination, meta } = intention;
+  const entry = intentionsEntry(tables, destination.name)?.entry ?? { Kind: intentionsKind, Name: destination.name };
+  if (!isEmpty(meta) && !sameData(meta, entry.Meta))
+    throw new CommandRejected("Meta must not be specified, or should be unchanged during an update. It belongs to the entry");
+  const others = intentionsOf(entry);
+  const at = others.findIndex((other) => sameEnd(other.source, source));
+  const rows = at < 0 ? [...others, intention] : others.with(at, intention);
+  const loser = rows.find((row) => row.id !== "" && !isEmpty(row.meta));
+  if (loser) throw new CommandRejected(`${intentionText(loser)} would lose its Meta. Remove that first, or write by ID`);
+  const after = { ...entry, Sources: rows.map((row) => entrySourceOf({ ...row, id: "" })) };
+  const [fault] = intentionsSizeFaults(after);
+  if (fault !== undefined) throw new CommandRejected(fault);
+  return after;
 }
 
 /** Returns the ID. */
 export function putIntention(tables: Tables, index: LogIndex, { mode, intention }: ConnectCommandOf<"intentionPut">): string {
   const before = mode === "upsert" ? intentionBetween(tables, intention) : findIntention(tables, intention.id);
   if (mode === "update" && before === undefined) throw new CommandRejected(nonExistent("intention", intention.id));
+  if (mode !== "copy")
+    for (const { destination } of [intention, before ?? intention])
+      if (intentionsAt(tables, "destination", destination)[0]?.id === "")
+        throw new CommandRejected(
+          `Cannot write intentions to ${goQuote(destination.name)} by ID, because they were written by names or as an entry. Use /v1/connect/intentions/exact`,
+        );
   if (mode === "copy") copy(tables, index, before, intention);
   else write(tables, index, mode === "create" ? undefined : before, intention);
   if (before !== undefined && sameEnd(before.destination, intention.destination)) return before.id;
@@ -77,7 +126,7 @@ export function deleteIntention(tables: Tables, index: LogIndex, row: IntentionR
   return true;
 }
 
-/** An intention whose source stays keeps its ID. False if the entry has another index. */
+/** Applies a command of data formats 2 and 3. False if the entry has another index. */
 export function replaceIntentions(tables: Tables, index: LogIndex, command: ConnectCommandOf<"intentionsReplace">): boolean {
   const { destination } = command;
   const before = intentionsAt(tables, "destination", destination);
@@ -87,12 +136,12 @@ export function replaceIntentions(tables: Tables, index: LogIndex, command: Conn
   const wanted = new Map<string, Intention>();
   for (const given of command.intentions) {
     const intention = { ...given, destination };
-    const key = intentionKey(intention);
+    const key = intentionKey(intention).toLowerCase();
     if (wanted.has(key)) throw new CommandRejected(`Sources defines ${goQuote(given.source.name)} more than once`);
     wanted.set(key, intention);
   }
   const gone = before.filter((row) => {
-    const successor = wanted.get(intentionKey(row));
+    const successor = wanted.get(intentionKey(row).toLowerCase());
     return successor === undefined || !sameEnds(row, successor);
   });
   for (const row of gone) exchange(tables, index, row, undefined);
@@ -105,14 +154,14 @@ export function replaceIntentions(tables: Tables, index: LogIndex, command: Conn
 function write(tables: Tables, index: LogIndex, before: IntentionRecord | undefined, intention: Intention): void {
   const { id, created, updated } = before ?? intention;
   if (before === undefined && findIntention(tables, id)) throw new CommandRejected(`intention ${id} exists`);
-  const holder = tables.intentions.get(intentionKey(intention));
+  const holder = holderOf(tables, intention);
   if (holder !== undefined && holder !== before) throw new CommandRejected(`duplicate intention found: ${intentionText(holder)}`);
   const after = successorOf(before, { ...intention, id, created, updated }, index);
   if (after !== undefined) exchange(tables, index, before, { ...after, updated: intention.updated });
 }
 
 function copy(tables: Tables, index: LogIndex, before: IntentionRecord | undefined, intention: Intention): void {
-  const holder = tables.intentions.get(intentionKey(intention));
+  const holder = holderOf(tables, intention);
   if (holder !== before) deleteIntention(tables, index, holder);
   const after = successorOf(before, intention, index);
   if (after !== undefined) exchange(tables, index, before, after);
@@ -122,10 +171,10 @@ function checkRoom(tables: Tables, destination: IntentionEnd): void {
   if (exceedsAt(tables, "destination", destination, intentionsPerDestinationMax)) throw new CommandRejected(tooManySources);
 }
 
-/** One remaining row takes the index of a removal, or `?cas` on the entry could undo it. */
+/** The entry takes the index of a removal, or `?cas` on the entry could undo it. */
 function noteRemoval(tables: Tables, index: LogIndex, destination: IntentionEnd): void {
-  const [row] = intentionsAt(tables, "destination", destination);
-  if (row !== undefined) exchange(tables, index, row, { ...row, modifyIndex: index });
+  for (const [at, row] of intentionsAt(tables, "destination", destination).entries())
+    if (at === 0 || row.id === "") exchange(tables, index, row, { ...row, modifyIndex: index });
 }
 
 function exchange(

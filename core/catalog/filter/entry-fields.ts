@@ -1,10 +1,18 @@
 /** The selectors that filter expressions can use for config entries. */
-import { type Shape, type StructShape, zeroOf } from "../../connect/entry-schema.ts";
+import { commonShape, entryShapes, isEntryKind } from "../../connect/entry-schema.ts";
+import { type Shape, type StructShape, zeroOf } from "../../connect/entry-shapes.ts";
+import type { Budget } from "../../types/budget.ts";
 import { unreachable } from "../../types/errors.ts";
 import type { Json, JsonObject } from "../../types/json.ts";
+import { compileFilter } from "./filter.ts";
 import type { Field, FieldTable } from "./filter-fields.ts";
 
-export function selectorsOf({ fields }: StructShape): FieldTable<JsonObject> {
+/** A filter for several kinds can use only the fields that all have. */
+export function entryFilter([kind = "", other]: readonly string[], filter: string, budget: Budget) {
+  return compileFilter(filter, selectorsOf(other === undefined && isEntryKind(kind) ? entryShapes[kind] : commonShape), budget);
+}
+
+function selectorsOf({ fields }: StructShape): FieldTable<JsonObject> {
   const selectors = Object.entries(fields).map(([name, shape]) => [name, fieldOf(shape, (parent: JsonObject) => parent[name])]);
   return Object.fromEntries(selectors);
 }
@@ -27,6 +35,7 @@ function fieldOf<Parent>(shape: Shape, read: (parent: Parent) => Json | undefine
     case "string":
     case "duration":
     case "float32":
+    case "time":
     case "any":
       return { kind: "text", get: (parent) => asText(read(parent) ?? zeroOf(shape)) };
     default:

@@ -211,6 +211,7 @@ export const intentionFields: FieldTable<Intention> = {
   DestinationNS: text(({ destination }) => destination.namespace),
   DestinationName: text(({ destination }) => destination.name),
   SourceType: text(() => "consul"),
+  SourcePeer: text(({ source }) => source.remote?.Peer ?? ""),
   Action: text(({ action, permissions }) => (permissions.length > 0 ? "" : action)),
   DefaultAddr: text(({ defaultAddress }) => defaultAddress),
   DefaultPort: integer(({ defaultPort }) => defaultPort),

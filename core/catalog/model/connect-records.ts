@@ -3,7 +3,7 @@ import type { ConfigEntry, EntryKind } from "../../connect/config-entries.ts";
 import type { ChainRequest, DiscoveryChain } from "../../connect/discovery-chain.ts";
 import type { GatewayLink } from "../../connect/gateways.ts";
 import type { Ends, Intention, IntentionEnd, Side } from "../../connect/intentions.ts";
-import type { ServiceConfig } from "../../connect/service-config.ts";
+import type { ServiceConfig, ServiceConfigRequest } from "../../connect/service-config.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
@@ -78,11 +78,11 @@ export type ConnectCommand =
   | { readonly kind: "preparedQueryDelete"; readonly id: string }
   | ({ readonly kind: "configEntryPut"; readonly entry: ConfigEntry } & EntryTerms)
   | ({ readonly kind: "configEntryDelete"; readonly entryKind: EntryKind; readonly name: string } & EntryTerms)
-  /** Of an intention between the same services, "upsert" keeps the ID. "copy" replicates. */
+  /** "upsert" writes by names, and had an ID up to data format 3. "copy" replicates Consul 1.8. */
   | { readonly kind: "intentionPut"; readonly mode: "create" | "update" | "upsert" | "copy"; readonly intention: Intention }
   | { readonly kind: "intentionDelete"; readonly id: string }
   | ({ readonly kind: "intentionDeleteBetween" } & Ends)
-  /** Replaces all intentions to `destination`. `index` is as for an entry. */
+  /** Only logs up to data format 3 have this, in place of an entry of `service-intentions`. */
   | {
       readonly kind: "intentionsReplace";
       readonly destination: IntentionEnd;
@@ -94,6 +94,9 @@ export type ConnectCommand =
   | { readonly kind: "caReplace"; readonly ca: CaFields; readonly index: LogIndex };
 
 export type ConnectCommandOf<Kind extends ConnectCommand["kind"]> = Extract<ConnectCommand, { readonly kind: Kind }>;
+
+/** `isLegacy` asks for an answer that an agent of Consul 1.8 understands. */
+type LegacyReader = { readonly isLegacy?: boolean };
 
 export type ConnectQuery =
   | { readonly kind: "preparedQuery"; readonly id: string }
@@ -109,15 +112,15 @@ export type ConnectQuery =
       readonly near: string;
       readonly sourceIp: string;
     }
-  | { readonly kind: "configEntry"; readonly entryKind: EntryKind; readonly name: string }
-  /** "" selects all kinds. */
-  | { readonly kind: "configEntries"; readonly entryKind: EntryKind | ""; readonly filter?: string }
+  /** A kind may be one that is left out, and has no entries. */
+  | { readonly kind: "configEntry"; readonly entryKind: string; readonly name: string }
+  | { readonly kind: "configEntries"; readonly entryKinds: readonly string[]; readonly filter?: string }
   | ({ readonly kind: "discoveryChain" } & ChainRequest)
-  | { readonly kind: "serviceConfig"; readonly name: string; readonly upstreams: readonly string[] }
-  | { readonly kind: "intention"; readonly id: string }
-  /** `isForEntries` needs a permission to the destination. Consul's servers obey only `filter`. */
-  | { readonly kind: "intentions"; readonly filter?: string; readonly between?: Ends; readonly isForEntries?: boolean }
-  | { readonly kind: "intentionMatch"; readonly side: Side; readonly ends: readonly IntentionEnd[] }
+  | ({ readonly kind: "serviceConfig" } & ServiceConfigRequest & LegacyReader)
+  /** With `between`, the ID is "". */
+  | ({ readonly kind: "intention"; readonly id: string; readonly between?: Ends } & LegacyReader)
+  | ({ readonly kind: "intentions"; readonly filter?: string } & LegacyReader)
+  | ({ readonly kind: "intentionMatch"; readonly side: Side; readonly ends: readonly IntentionEnd[] } & LegacyReader)
   | ({ readonly kind: "intentionCheck"; readonly defaultAction: Intention["action"] } & Ends)
   | { readonly kind: "caRoots" };
 

@@ -17,7 +17,7 @@ import {
 
 const fnvPrime = 16_777_619;
 
-export type Subject = "key" | "node" | "service" | "session" | "query" | "intention";
+export type Subject = "key" | "node" | "service" | "session" | "query" | "intention" | "jwt-provider";
 
 /** Names are those of the stored rows. A session has the name of its node. */
 export interface Visibility {
@@ -99,7 +99,8 @@ export class ResultFilter {
   }
 
   configEntry({ entry, modifyIndex }: ConfigEntryRecord): boolean {
-    return (entry.Kind === "proxy-defaults" || this.#shows("service", entry.Name)) && this.#count(modifyIndex);
+    const subject = subjectOfKind(entry.Kind);
+    return (subject === undefined || this.#shows(subject, entry.Name)) && this.#count(modifyIndex);
   }
 
   /** Counts a row that shapes the answer, and to which the reader needs no permission. */
@@ -107,10 +108,10 @@ export class ResultFilter {
     if (row !== undefined) this.#count(row.modifyIndex);
   }
 
-  /** A permission to either end is enough, but an entry must show all its sources or none. */
-  intention({ source, destination, modifyIndex }: IntentionRecord, isForEntry = false): boolean {
+  /** A permission to either end is enough, unless the source is in another cluster. */
+  intention({ source, destination, modifyIndex }: IntentionRecord): boolean {
     const isShown =
-      (!isForEntry && this.visibility.shows("intention", source.name)) || this.#shows("intention", destination.name);
+      (!source.remote && this.visibility.shows("intention", source.name)) || this.#shows("intention", destination.name);
     return isShown && this.#count(modifyIndex);
   }
 
@@ -191,4 +192,11 @@ export class ResultFilter {
 function sides<Of extends Effect>(effect: Of, shows: (record: NonNullable<Of["after"]>) => boolean): Of | undefined {
   const [before, after] = [effect.before, effect.after].map((record) => (record && shows(record) ? record : undefined));
   return before === undefined && after === undefined ? undefined : { ...effect, before, after };
+}
+
+/** The subject that protects the config entries of a kind. Undefined if everyone may read them. */
+export function subjectOfKind(kind: string): "service" | "intention" | "jwt-provider" | undefined {
+  if (kind === "service-intentions") return "intention";
+  if (kind === "jwt-provider") return kind;
+  return /^(service-|ingress-|terminating-)/.test(kind) ? "service" : undefined;
 }

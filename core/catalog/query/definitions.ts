@@ -129,7 +129,7 @@ const definitions: { readonly [Kind in QueryKind]: QueryDefinition<Kind> } = {
     (tables, { gateway }, resultFilter) => gatewayDump(tables, gateway, resultFilter),
     (tables, { gateway }) => areLinksLong(tables, gateway, true),
   ),
-  intention: short((tables, { id }, resultFilter) => intention(tables, id, resultFilter)),
+  intention: short(intention),
   intentions: inSteps<"intentions">(intentions, areIntentionsLong),
   intentionMatch: inSteps<"intentionMatch">(intentionMatch, areIntentionsLong),
   intentionCheck: short(intentionCheck),

@@ -1,5 +1,5 @@
 /** The queries about intentions. */
-import { byPrecedence, endsCovering } from "../../connect/intentions.ts";
+import { byPrecedence, endsCovering, legacyView } from "../../connect/intentions.ts";
 import { filterBudget } from "../../types/budget.ts";
 import { rejected } from "../../types/errors.ts";
 import { filtered, type Steps, sorted } from "../../types/steps.ts";
@@ -17,9 +17,25 @@ import { topics } from "../tables/watch.ts";
 /** An intention takes several times longer to render than most rows. */
 const shortIntentionsMax = shortRowsMax / 4;
 
-export function intention(tables: Tables, id: string, resultFilter?: ResultFilter): Evaluation<Answers["intention"]> {
-  const found = findIntention(tables, id);
+export function intention(
+  tables: Tables,
+  query: QueryOf<"intention">,
+  resultFilter?: ResultFilter,
+): Evaluation<Answers["intention"]> {
+  const row = query.between ? intentionBetween(tables, query.between) : findIntention(tables, query.id);
+  const found = row && query.isLegacy ? legacyView(row) : row;
   return underTopic(tables, topics.intentions, found && resultFilter?.intention(found) === false ? "hidden" : found);
+}
+
+function* seenBy(isLegacy: boolean | undefined, rows: IntentionRecord[]): Steps<IntentionRecord[]> {
+  if (!isLegacy) return rows;
+  const seen: IntentionRecord[] = [];
+  for (const row of rows) {
+    const view = legacyView(row);
+    if (view !== undefined) seen.push(view);
+    yield;
+  }
+  return seen;
 }
 
 export function intentions(
@@ -27,26 +43,26 @@ export function intentions(
   query: QueryOf<"intentions">,
   resultFilter?: ResultFilter,
 ): Selecting<Answers["intentions"]> {
-  const { between, filter = "", isForEntries } = query;
+  const { filter = "", isLegacy } = query;
   function* select(): Steps<Answers["intentions"]> {
     const matches = compileFilter(filter, intentionFields, filterBudget(tables.isFrozen));
-    const rows = between === undefined ? tables.intentions.rows() : [intentionBetween(tables, between) ?? []].flat();
-    const shown = yield* filtered(
-      rows,
-      (row) => resultFilter?.intention(row, isForEntries) !== false && matches?.(row) !== false,
-    );
+    const rows = yield* seenBy(isLegacy, tables.intentions.rows());
+    const shown = yield* filtered(rows, (row) => resultFilter?.intention(row) !== false && matches?.(row) !== false);
     return yield* sorted(shown, byPrecedence);
   }
   return underTopic(tables, topics.intentions, select());
 }
 
 /** Every proxy follows its destination, so other destinations do not wake it. */
-export function intentionMatch(tables: Tables, { side, ends }: QueryOf<"intentionMatch">): Selecting<Answers["intentionMatch"]> {
+export function intentionMatch(
+  tables: Tables,
+  { side, ends, isLegacy }: QueryOf<"intentionMatch">,
+): Selecting<Answers["intentionMatch"]> {
   function* select(): Steps<Answers["intentionMatch"]> {
     const lists: IntentionRecord[][] = [];
     for (const end of ends) {
       const rows = endsCovering(end).flatMap((covering) => intentionsAt(tables, side, covering));
-      lists.push(yield* sorted(rows, byPrecedence));
+      lists.push(yield* sorted(yield* seenBy(isLegacy, rows), byPrecedence));
       yield;
     }
     return lists;
@@ -69,7 +85,7 @@ export function intentionCheck(tables: Tables, query: QueryOf<"intentionCheck">)
 }
 
 export function areIntentionsLong(tables: Tables, query: QueryOf<"intentions" | "intentionMatch">): boolean {
-  if (query.kind === "intentions") return query.between === undefined && tables.intentions.size > shortIntentionsMax;
+  if (query.kind === "intentions") return tables.intentions.size > shortIntentionsMax;
   const rowsMax = shortIntentionsMax / query.ends.length;
   return query.ends.flatMap(endsCovering).some((end) => exceedsAt(tables, query.side, end, rowsMax));
 }

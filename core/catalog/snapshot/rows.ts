@@ -7,10 +7,10 @@
  * not exceed the snapshot's own, because everything written later must have a higher index. The
  * records that it refers to must come before it, because commands rely on the catalog's invariants.
  */
-import { isStored } from "../../connect/entry-decode.ts";
+import { decodeStruct, isStored } from "../../connect/entry-decode.ts";
 import { isStoredEntry } from "../../connect/entry-rules.ts";
 import { configurationFault } from "../../connect/ca-settings.ts";
-import { decodePermissions } from "../../connect/intention-permissions.ts";
+import { requestRulesShape } from "../../connect/entry-schema.ts";
 import { goQuote } from "../../go/text.ts";
 import { isUint64, type LogIndex } from "../../types/ids.ts";
 import { sameData } from "../../types/same.ts";
@@ -150,12 +150,15 @@ const preparedQuery: Shape = {
   dnsTtl: text,
 };
 
-const intentionEnd = shaped({ namespace: text, name: text });
+const intentionEnd = shaped({ namespace: text, name: text, remote: (value) => value === undefined || mapOf(text)(value) });
+const requestRules = (rules: object) => isStored(rules, (json) => decodeStruct(requestRulesShape, json, "agent"));
 const intention: Shape = {
   source: intentionEnd,
   destination: intentionEnd,
   action: oneOf("allow", "deny"),
-  permissions: (value) => isStored(value, decodePermissions),
+  permissions: (Permissions) => sameData(Permissions, []) || requestRules({ Permissions }),
+  jwt: (JWT) => JWT === undefined || requestRules({ JWT }),
+  position: (value) => value === undefined || whole(value),
   defaultAddress: text,
   defaultPort: Number.isSafeInteger,
   hash: text,

@@ -1,7 +1,7 @@
 /** The tables of connect-commands.ts. */
 import { servicesNamedBy } from "../../connect/config-entries.ts";
 import { statedLinks } from "../../connect/gateways.ts";
-import type { Ends } from "../../connect/intentions.ts";
+import { type Ends, idOf } from "../../connect/intentions.ts";
 import type { Journal } from "./journal.ts";
 import { type ConfigEntryRecord, type IntentionRecord, isNamed, type PreparedQueryRecord } from "../model/connect-records.ts";
 import { foldedKey, Table } from "./table.ts";
@@ -24,12 +24,14 @@ export function configEntryTable(journal: Journal): Table<ConfigEntryRecord, "na
 
 export function intentionTable(journal: Journal): Table<IntentionRecord, "id" | "source"> {
   return new Table<IntentionRecord, "id" | "source">(journal, intentionKey, {
-    id: ({ id }) => idKey(id),
+    id: (row) => idKey(idOf(row)),
     source: ({ source }) => foldedKey(source.namespace, source.name),
   });
 }
 
-/** The intentions of one destination are next to one another. */
+/** The intentions of one destination are next to one another, however the names are spelled. */
 export function intentionKey({ source, destination }: Ends): string {
-  return foldedKey(destination.namespace, destination.name, source.namespace, source.name);
+  const names = [destination.namespace, destination.name, source.namespace, source.name] as const;
+  const { Peer, SamenessGroup, Partition } = source.remote ?? {};
+  return `${foldedKey(...names)}\0${JSON.stringify([...names, Peer, SamenessGroup, Partition])}`;
 }

@@ -1,24 +1,43 @@
-/** Config entries and their parts on the wire, and in Consul's snapshots. */
+/**
+ * Config entries and their parts on the wire, and in Consul's snapshots. The catalog stores an
+ * entry of `service-intentions` as rows: `intentionsOf` and `entryRecordOf` convert between them.
+ */
 import type { ConfigEntryRecord } from "../../catalog/model/connect-records.ts";
 import { Fields } from "../../codec/fields.ts";
 import { type Encodable, Float, Malformed, type Value } from "../../codec/msgpack.ts";
+import { hashOf } from "../../connect/config-entries.ts";
 import { decodeEntry, decodeStruct } from "../../connect/entry-decode.ts";
-import { entryShapes, type Shape, type StructShape, zeroOf } from "../../connect/entry-schema.ts";
-import { parseDuration } from "../../go/duration.ts";
+import { millisOf } from "../../connect/entry-json.ts";
+import { entryShapes } from "../../connect/entry-schema.ts";
+import { type Shape, type StructShape, zeroOf } from "../../connect/entry-shapes.ts";
 import { packed, Unpacker } from "../../rpc/packed.ts";
-import { AgentError, assert } from "../../types/errors.ts";
+import { AgentError } from "../../types/errors.ts";
 import type { Json, JsonObject } from "../../types/json.ts";
-import { decodeJson, encodeJson, nanoseconds, type Struct } from "./values.ts";
+import { decodeJson, encodeJson, encodeTime, nanoseconds, type Struct, structs, timeField } from "./values.ts";
 
 export function encodeEntryRecord({ entry, createIndex, modifyIndex }: ConfigEntryRecord): Encodable {
-  const struct = { ...encodeShaped(entryShapes[entry.Kind], entry), CreateIndex: createIndex, ModifyIndex: modifyIndex };
-  return entry.Kind === "proxy-defaults" ? packed(struct) : struct;
+  const struct = {
+    ...encodeShaped(entryShapes[entry.Kind], entry),
+    Hash: hashOf(entry),
+    CreateIndex: createIndex,
+    ModifyIndex: modifyIndex,
+  };
+  if (entry.Kind === "mesh") return { ...struct, Kind: undefined };
+  // Consul's servers compile chains with this copy of the protocol.
+  return entry.Kind === "proxy-defaults" ? packed({ ...struct, Protocol: String(entry.Config?.["protocol"] ?? "") }) : struct;
 }
 
-/** `kind` overrides the entry's own, which a request may leave empty. Throws `Malformed`. */
-export function decodeEntryRecord(value: Value, kind?: string): ConfigEntryRecord {
+/** An entry may not state its `kind`. Throws `Malformed`, also for a kind that is left out. */
+export function decodeEntryRecord(value: Value, kind: string): ConfigEntryRecord {
   const fields = new Fields(value instanceof Uint8Array ? new Unpacker(value).next() : value);
-  const json = { ...(decodeJson(fields.map) as JsonObject), Kind: kind ?? fields.text("Kind") };
+  for (const field of ["Namespace", "Partition"])
+    if ((fields.text(field) || "default") !== "default") throw new Malformed(`${field} is a feature of Consul Enterprise`);
+  const Sources = structs(fields, "Sources").map((source) => ({
+    ...(decodeJson(source.map) as JsonObject),
+    LegacyCreateTime: timeField(source, "LegacyCreateTime") ?? null,
+    LegacyUpdateTime: timeField(source, "LegacyUpdateTime") ?? null,
+  }));
+  const json = { ...(decodeJson(fields.map) as JsonObject), Sources, Kind: kind };
   return {
     entry: orMalformed(() => decodeEntry(json, "agent")),
     createIndex: fields.unsigned("CreateIndex"),
@@ -50,13 +69,12 @@ function encodeField(shape: Shape, value: Json = zeroOf(shape)): Encodable {
       return (value as readonly Json[]).map((item) => encodeField(shape.of, item));
     case "map":
       return new Map(Object.entries(value as JsonObject).map(([key, item]) => [key, encodeField(shape.of, item)]));
-    case "duration": {
-      const parsed = parseDuration(value as string);
-      assert(parsed.kind === "duration", "a stored duration is valid");
-      return nanoseconds(parsed.millis);
-    }
+    case "duration":
+      return nanoseconds(millisOf(value));
+    case "time":
+      return encodeTime(value as number);
     case "float32":
-      return new Float(value as number);
+      return new Float(Math.fround(value as number));
     case "any":
       return encodeJson(value);
     default:

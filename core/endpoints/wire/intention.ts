@@ -1,8 +1,9 @@
-/** structs.Intention. Consul 1.8 ignores `Permissions`, and sees a denial in their place. */
+/** structs.Intention. For Consul 1.8, pass an intention through `legacyView` first. */
 import type { Indexed } from "../../catalog/model/records.ts";
 import type { IntentionRecord } from "../../catalog/model/connect-records.ts";
 import type { Fields } from "../../codec/fields.ts";
-import { decodePermissions } from "../../connect/intention-permissions.ts";
+import type { JwtDemand, Permission } from "../../connect/config-entries.ts";
+import { requestRulesShape } from "../../connect/entry-schema.ts";
 import type { IntentionDraft } from "../../connect/intention-rules.ts";
 import {
   type Ends,
@@ -14,23 +15,25 @@ import {
   readEnds,
 } from "../../connect/intentions.ts";
 import { emptyBytes, fromBase64, toBase64 } from "../../types/bytes.ts";
-import { decodeJson, encodeJsonObject, encodeMap, encodeTime, type Struct, timeField } from "./values.ts";
+import { decodeShaped, encodeShaped } from "./config-entry.ts";
+import { encodeMap, encodeTime, type Struct, timeField } from "./values.ts";
 
 export function encodeIntention(intention: Intention & Partial<Indexed>): Struct {
+  const { permissions, jwt = null } = intention;
   const hash = fromBase64(intention.hash);
   return {
     ID: intention.id,
     ...endFields(intention),
-    Action: intention.action,
-    ...(intention.permissions.length > 0 && { Permissions: intention.permissions.map(encodeJsonObject) }),
+    Action: permissions.length > 0 ? "" : intention.action,
+    ...encodeShaped(requestRulesShape, { Permissions: permissions.length > 0 ? permissions : null, JWT: jwt }),
     Description: intention.description,
     Meta: encodeMap(intention.meta),
     DefaultAddr: intention.defaultAddress,
     DefaultPort: intention.defaultPort,
     Precedence: precedenceOf(intention),
     Hash: "bytes" in hash ? hash.bytes : null,
-    CreatedAt: encodeTime(intention.created),
-    UpdatedAt: encodeTime(intention.updated),
+    CreatedAt: encodeTime(intention.created || undefined),
+    UpdatedAt: encodeTime(intention.updated || undefined),
     CreateIndex: intention.createIndex ?? 0,
     ModifyIndex: intention.modifyIndex ?? 0,
   };
@@ -41,7 +44,7 @@ export function decodeIntention(fields: Fields): IntentionRecord {
   const { sourceType: _, action, ...content } = decodeDraft(fields);
   return {
     ...content,
-    action: action === "allow" ? "allow" : "deny",
+    action: action === "allow" && content.permissions.length === 0 ? "allow" : "deny",
     hash: toBase64(fields.bytes("Hash") ?? emptyBytes),
     created: timeField(fields, "CreatedAt") ?? 0,
     updated: timeField(fields, "UpdatedAt") ?? 0,
@@ -51,13 +54,15 @@ export function decodeIntention(fields: Fields): IntentionRecord {
 }
 
 export function decodeDraft(fields: Fields): IntentionDraft {
-  const permissions = decodePermissions(decodeJson(fields.value("Permissions")), "agent");
+  const rules = new Map(["Permissions", "JWT"].map((name) => [name, fields.value(name)]));
+  const { Permissions = [], JWT } = decodeShaped(requestRulesShape, rules) as { Permissions?: Permission[]; JWT?: JwtDemand };
   return {
     id: fields.text("ID"),
     ...decodeEnds(fields),
     sourceType: fields.text("SourceType"),
-    action: permissions.length > 0 ? "" : fields.text("Action"),
-    permissions,
+    action: fields.text("Action"),
+    permissions: Permissions,
+    ...(JWT && { jwt: JWT }),
     description: fields.text("Description"),
     meta: fields.textMap("Meta"),
     defaultAddress: fields.text("DefaultAddr"),

@@ -4,6 +4,7 @@
  */
 import {
   type AclConfig,
+  connectionAction,
   decidingFor,
   defaultIntentionAction,
   endOf,
@@ -71,7 +72,10 @@ async function authorize({ agent }: ApiContext, request: HttpRequest): Promise<H
   if (matched === undefined) throw rejected("Cannot authorize: the server's answer has no list of intentions");
   const deciding = decidingFor({ source, destination }, matched);
   const { acl } = agent.config;
-  const verdict = { Authorized: (deciding?.action ?? defaultIntentionAction(acl)) === "allow", Reason: reasonOf(deciding, acl) };
+  const verdict = {
+    Authorized: (deciding ? connectionAction(deciding) : defaultIntentionAction(acl)) === "allow",
+    Reason: reasonOf(deciding, acl),
+  };
   return jsonReply(jsonInOrder(verdict), isPretty(request, agent), 200, cacheHeaders(found));
 }
 
@@ -83,6 +87,8 @@ function sourceOf(uri: string): IntentionEnd {
 }
 
 function reasonOf(deciding: Intention | undefined, acl: AclConfig): string {
+  if (deciding?.jwt?.Providers)
+    return `Matched intention that demands a JWT, which a connection lacks: ${intentionText(deciding)}`;
   if (deciding !== undefined)
     return `Matched ${deciding.permissions.length > 0 ? "L7 " : ""}intention: ${intentionText(deciding)}`;
   if (acl.intentionPolicy !== "") return "Default intention policy";

@@ -2,24 +2,26 @@
 import {
   type ConfigEntryRecord,
   type ConnectCommand,
-  type EntryKind,
+  entryKindOf,
+  entryKinds,
+  hashOf,
+  intentionsKind,
+  omittedKinds,
   entryShapes,
   isEntryKind,
   parseEntry,
   shapedJson,
-  statedKind,
   storedName,
   unlessHidden,
 } from "../../../core/agent/extension.ts";
 import {
   AgentError,
   goQuote,
-  type Json,
+  messageOf,
   jsonBodyMax,
   type LogIndex,
   parseJson,
   parseUint64,
-  type ReadMeta,
   rejected,
   text,
   utf8,
@@ -38,119 +40,105 @@ import {
   readParameters,
   refuseNamespace,
   rendered,
-  type RenderedBody,
   type Route,
   serveShared,
   textHeaders,
   writeOptions,
 } from "../../http/extension.ts";
+import { isUnknownKind, knowsLaterKinds } from "../later-kinds.ts";
 
-/** The entries of one kind. `index` is that of `?cas`; writes resolve with false if it differs. */
-export interface EntryView {
-  get(request: HttpRequest, name: string): Promise<HttpReply>;
-  list(request: HttpRequest): Promise<HttpReply>;
-  /** Rejects with `bad-request` if `entry`, which may be parsed HCL, cannot be decoded. */
-  put(request: HttpRequest, entry: Json, index: LogIndex | undefined): Promise<boolean>;
-  delete(request: HttpRequest, name: string, index: LogIndex | undefined): Promise<boolean>;
-}
-
-/** Kinds after Consul 1.8, for Envoy or for peerings. Current clients read them unasked. */
-const laterKinds: ReadonlySet<string> = new Set(
-  `api-gateway control-plane-request-limit exported-services file-system-certificate http-route inline-certificate
-   jwt-provider mesh sameness-group tcp-route`.split(/\s+/),
-);
-
-/** `views` has the kinds that are kept in another table. */
-export function configRoutes(context: ApiContext, views: ReadonlyMap<string, EntryView>): readonly Route[] {
-  const viewOf = (kind: string, code: "bad-request" | "rejected"): EntryView => {
-    const view = isEntryKind(kind) ? storedView(context, kind) : views.get(kind);
-    if (view === undefined) throw new AgentError(code, { message: `invalid config entry kind: ${kind}` });
-    return view;
-  };
-
-  async function put(request: HttpRequest): Promise<HttpReply> {
-    refuseNamespace(request);
-    const body = text(await request.body(jsonBodyBytesMax));
-    try {
-      const entry = parseJson(body, { extent: "first", limits: jsonBodyMax });
-      const isWritten = await viewOf(statedKind(entry), "bad-request").put(request, entry, casIndex(request));
-      return booleanReply(isWritten, isPretty(request, context.agent));
-    } catch (error) {
-      if (!(error instanceof AgentError) || error.code !== "bad-request") throw error;
-      throw new HttpError(400, `Bad request: Request decoding failed: ${error.message}`);
-    }
-  }
-
-  function get(request: HttpRequest): Promise<HttpReply> {
-    const { kind, name } = targetOf(request);
-    if (name === undefined) {
-      if (laterKinds.has(kind)) return emptyList(context, request);
-      return kind === "" ? list(context, request, "") : viewOf(kind, "rejected").list(request);
-    }
-    if (laterKinds.has(kind)) throw new HttpError(404, notFound(kind, name));
-    return viewOf(kind, "rejected").get(request, name);
-  }
-
-  async function remove(request: HttpRequest): Promise<HttpReply> {
-    const { kind, name } = targetOf(request);
-    if (name === undefined) throw new HttpError(404, "Must provide both a kind and name to delete");
-    const index = casIndex(request);
-    const isDeleted = await viewOf(kind, "bad-request").delete(request, name, index);
-    return jsonReply(index === undefined ? "{}" : String(isDeleted), isPretty(request, context.agent));
-  }
-
+export function configRoutes(context: ApiContext): readonly Route[] {
   return [
-    { path: "/v1/config", methods: ["PUT"], needs: "store", handle: put },
+    { path: "/v1/config", methods: ["PUT"], needs: "store", handle: (request) => put(context, request) },
     {
       path: "/v1/config/",
       methods: ["GET", "DELETE"],
       needs: "store",
-      handle: (request) => (request.method === "DELETE" ? remove : get)(request),
+      handle: (request) => (request.method === "DELETE" ? remove : get)(context, request),
     },
   ];
 }
 
-/** The reply has an index, so that a client can wait for the entry. */
-export function missingEntry(kind: string, name: string, meta: ReadMeta): RenderedBody {
-  return rendered(404, utf8(notFound(kind, name)), meta, undefined, textHeaders);
+async function put(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  refuseNamespace(request);
+  const body = text(await request.body(jsonBodyBytesMax));
+  const entry = decoding(() => parseEntry(parseJson(body, { extent: "first", limits: jsonBodyMax })));
+  return booleanReply(await write(context, request, { kind: "configEntryPut", entry }), isPretty(request, context.agent));
+}
+
+async function remove(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const { kind, name } = targetOf(request);
+  if (name === undefined) throw new HttpError(404, "Must provide both a kind and name to delete");
+  const entryKind = entryKindOf(kind);
+  const isDeleted = await write(context, request, { kind: "configEntryDelete", entryKind, name: storedName(entryKind, name) });
+  return jsonReply(casIndex(request) === undefined ? "{}" : String(isDeleted), isPretty(request, context.agent));
+}
+
+function decoding<Result>(decode: () => Result): Result {
+  try {
+    return decode();
+  } catch (error) {
+    if (!(error instanceof AgentError) || error.code !== "bad-request") throw error;
+    throw new HttpError(400, `Bad request: Request decoding failed: ${error.message}`);
+  }
+}
+
+/** Resolves with false if the entry has another index than that of `?cas`. */
+async function write({ agent }: ApiContext, request: HttpRequest, command: ConnectCommand): Promise<boolean> {
+  const index = casIndex(request);
+  const result = await agent.store.write({ ...command, ...(index !== undefined && { index }) }, writeOptions(request, agent));
+  if (result.kind === "rejected") throw isUnknownKind(result.message) ? needsLaterServers() : rejected(result.message);
+  return result.kind === "took" && result.effect;
+}
+
+export function needsLaterServers(): AgentError {
+  const message =
+    "The servers are Consul 1.8, which lacks later kinds of entries, permissions in intentions, and deletion with cas";
+  return new AgentError("not-supported", { message: `${message}. Upgrade the servers first` });
+}
+
+async function get(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const { kind: entryKind, name } = targetOf(request);
+  const { parameters } = reading(context, request);
+  if (omittedKinds.includes(entryKind)) {
+    if (name === undefined) return emptyList(context, request);
+    throw new HttpError(404, notFound(entryKind, name));
+  }
+  if (!isEntryKind(entryKind) && (entryKind !== "" || name !== undefined))
+    throw rejected(`invalid config entry kind: ${entryKind}`);
+  if (name === undefined) {
+    // Consul 1.8 would list no such entries, although it has intentions.
+    if (entryKind === intentionsKind && !(await knowsLaterKinds(context.agent.store, parameters.options)))
+      throw needsLaterServers();
+    return serveShared<"configEntries">(context, request, {
+      ...reading(context, request),
+      query: {
+        kind: "configEntries",
+        entryKinds: entryKind === "" ? entryKinds : [entryKind],
+        filter: request.query.get("filter"),
+      },
+      list: { write: recordJson },
+    });
+  }
+  try {
+    return await serveShared<"configEntry">(context, request, {
+      ...reading(context, request),
+      query: { kind: "configEntry", entryKind, name },
+      render(answer, meta, pretty) {
+        const found = unlessHidden(answer);
+        // The reply for a missing entry has an index, so that a client can wait for the entry.
+        if (found === undefined) return rendered(404, utf8(notFound(entryKind, name)), meta, undefined, textHeaders);
+        return rendered(200, jsonBody(recordJson(found), pretty), meta, undefined);
+      },
+    });
+  } catch (error) {
+    if (!isUnknownKind(messageOf(error))) throw error;
+    throw entryKind === intentionsKind ? needsLaterServers() : new HttpError(404, notFound(entryKind, name));
+  }
 }
 
 function notFound(kind: string, name: string): string {
   return `Config entry not found for ${goQuote(kind)} / ${goQuote(name)}`;
-}
-
-function storedView(context: ApiContext, entryKind: EntryKind): EntryView {
-  const { agent } = context;
-  async function write(request: HttpRequest, command: ConnectCommand, index: LogIndex | undefined): Promise<boolean> {
-    const result = await agent.store.write({ ...command, ...(index !== undefined && { index }) }, writeOptions(request, agent));
-    if (result.kind === "rejected") throw rejected(result.message);
-    return result.kind === "took" && result.effect;
-  }
-  return {
-    put: async (request, entry, index) => write(request, { kind: "configEntryPut", entry: parseEntry(entry) }, index),
-    delete: (request, name, index) =>
-      write(request, { kind: "configEntryDelete", entryKind, name: storedName(entryKind, name) }, index),
-    list: (request) => list(context, request, entryKind),
-    get: (request, name) =>
-      serveShared<"configEntry">(context, request, {
-        ...reading(context, request),
-        query: { kind: "configEntry", entryKind, name },
-        render(answer, meta, pretty) {
-          const found = unlessHidden(answer);
-          return found
-            ? rendered(200, jsonBody(recordJson(found), pretty), meta, undefined)
-            : missingEntry(entryKind, name, meta);
-        },
-      }),
-  };
-}
-
-function list(context: ApiContext, request: HttpRequest, entryKind: EntryKind | ""): Promise<HttpReply> {
-  return serveShared<"configEntries">(context, request, {
-    ...reading(context, request),
-    query: { kind: "configEntries", entryKind, filter: request.query.get("filter") },
-    list: { write: recordJson },
-  });
 }
 
 /** The options of a shared read that has no header about its consistency. */
@@ -159,7 +147,7 @@ export function reading({ agent }: ApiContext, request: HttpRequest) {
 }
 
 function recordJson({ entry, createIndex, modifyIndex }: ConfigEntryRecord): string {
-  return `${shapedJson(entryShapes[entry.Kind], entry).slice(0, -1)},"CreateIndex":${createIndex},"ModifyIndex":${modifyIndex}}`;
+  return `${shapedJson(entryShapes[entry.Kind], entry).slice(0, -1)},"Hash":${hashOf(entry)},"CreateIndex":${createIndex},"ModifyIndex":${modifyIndex}}`;
 }
 
 function targetOf(request: HttpRequest): { readonly kind: string; readonly name: string | undefined } {

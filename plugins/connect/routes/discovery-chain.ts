@@ -32,9 +32,9 @@ async function chain(context: ApiContext, request: HttpRequest): Promise<HttpRep
   const overrides = request.method === "POST" ? parseOverrides(text(await request.body(overridesBytesMax))) : {};
   if (!meshGatewayModes.has(overrides.OverrideMeshGateway?.Mode))
     throw new HttpError(400, "Invalid OverrideMeshGateway.Mode parameter");
-  const useIn = parameters.options.datacenter ?? context.agent.config.datacenter;
+  const datacenter = parameters.options.datacenter ?? context.agent.config.datacenter;
   return serveShared<"discoveryChain">(context, request, {
-    query: { kind: "discoveryChain", service, compileIn: request.query.get("compile-dc") || useIn, useIn, overrides },
+    query: { kind: "discoveryChain", service, compileIn: request.query.get("compile-dc") || datacenter, overrides },
     parameters,
     showConsistency: true,
     errorsCarryIndex: true,

@@ -1,15 +1,17 @@
 /** Intentions in the bodies of requests and replies. */
 import {
-  decodePermissions,
+  decodeStruct,
+  type RequestPermission,
+  requestRulesShape,
+  shapedJson,
   endFields,
-  type Intention,
   type IntentionDraft,
   type IntentionRecord,
   laterIntention,
   precedenceOf,
   readEnds,
 } from "../../../core/agent/extension.ts";
-import { AgentError, type Json, type JsonObject, readJson } from "../../../core/plugin/mod.ts";
+import { AgentError, type Json, readJson, withoutEmpty } from "../../../core/plugin/mod.ts";
 import {
   any,
   custom,
@@ -71,7 +73,7 @@ export async function readDraft(request: HttpRequest): Promise<IntentionDraft> {
       ...readEnds((name) => textOf(body[name])),
       sourceType: textOf(body["SourceType"]),
       action: textOf(body["Action"]),
-      permissions: decodePermissions((body["Permissions"] ?? null) as Json, "user"),
+      permissions: decodePermissions((body["Permissions"] ?? null) as Json),
       description: textOf(body["Description"]),
       meta: stringMap(body["Meta"]) ?? {},
       defaultAddress: textOf(body["DefaultAddr"]),
@@ -85,26 +87,31 @@ export async function readDraft(request: HttpRequest): Promise<IntentionDraft> {
 }
 
 export function intentionJson(row: IntentionRecord): string {
-  const head = jsonInOrder({
+  const { permissions, jwt } = row;
+  const head = withoutEmpty({
+    CreatedAt: row.id && timeJson(row.created),
+    UpdatedAt: row.id && timeJson(row.updated),
     ID: row.id,
     Description: row.description,
     ...endFields(row),
-    ...ruleFields(row),
+    Action: permissions.length > 0 ? "" : row.action,
+  });
+  const rules = { ...withoutEmpty({ Permissions: permissions }), ...(jwt && { JWT: jwt }) };
+  const tail = withoutEmpty({
     DefaultAddr: row.defaultAddress,
     DefaultPort: row.defaultPort,
-  });
-  const tail = jsonInOrder({
     Precedence: precedenceOf(row),
-    CreatedAt: timeJson(row.created),
-    UpdatedAt: timeJson(row.updated),
     Hash: row.hash,
     CreateIndex: row.createIndex,
     ModifyIndex: row.modifyIndex,
   });
-  return `${head.slice(0, -1)},"Meta":${jsonStringMap(row.meta)},${tail.slice(1)}`;
+  const meta = Object.keys(row.meta).length > 0 ? `{"Meta":${jsonStringMap(row.meta)}}` : "{}";
+  const members = [jsonInOrder(head), shapedJson(requestRulesShape, rules), meta, jsonInOrder(tail)].map((json) =>
+    json.slice(1, -1),
+  );
+  return `{${members.filter(Boolean).join(",")}}`;
 }
 
-/** JSON shows either an action or permissions. */
-export function ruleFields({ action, permissions }: Intention): JsonObject {
-  return permissions.length > 0 ? { Permissions: permissions } : { Action: action };
+function decodePermissions(Permissions: Json): readonly RequestPermission[] {
+  return (decodeStruct(requestRulesShape, { Permissions }, "user")["Permissions"] ?? []) as readonly RequestPermission[];
 }

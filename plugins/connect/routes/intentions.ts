@@ -17,16 +17,14 @@ import {
   unlessHidden,
 } from "../../../core/agent/extension.ts";
 import {
-  AgentError,
+  type AgentError,
   collected,
   type Command,
   type CommandResult,
   compareAsUtf8,
-  failedWith,
   goQuote,
   messageOf,
   rejected,
-  utf8,
 } from "../../../core/plugin/mod.ts";
 import {
   type ApiContext,
@@ -35,7 +33,6 @@ import {
   type HttpReply,
   type HttpRequest,
   isPretty,
-  jsonBody,
   type JsonParts,
   jsonReply,
   jsonString,
@@ -43,16 +40,13 @@ import {
   type Method,
   readParameters,
   refuseNamespace,
-  rendered,
   renderedObject,
   renderers,
   type Route,
   serveShared,
-  textHeaders,
-  withoutIndex,
   writeOptions,
 } from "../../http/extension.ts";
-import { reading } from "./config.ts";
+import { needsLaterServers, reading } from "./config.ts";
 import { intentionBody, intentionJson, readDraft } from "./intention-json.ts";
 
 type Handler = (context: ApiContext, request: HttpRequest) => Promise<HttpReply>;
@@ -103,8 +97,10 @@ function match(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
     ...reading(context, request),
     query: { kind: "intentionMatch", side, ends: names.map((name) => endFrom("name", name)) },
     layout: JSON.stringify(names),
-    ...renderers<readonly IntentionRecord[]>(function* (lists, meta, pretty) {
-      return withoutIndex(yield* renderedObject([yield* collected(lists)], meta, parts, { pretty, consistency: undefined }));
+    showConsistency: true,
+    cacheable: true,
+    ...renderers<readonly IntentionRecord[]>(function* (lists, meta, pretty, consistency) {
+      return yield* renderedObject([yield* collected(lists)], meta, parts, { pretty, consistency });
     }),
   });
 }
@@ -123,15 +119,27 @@ async function check({ agent }: ApiContext, request: HttpRequest): Promise<HttpR
 
 // ---- By ID
 
-async function get({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
-  const { options } = readParameters(request, agent);
+async function get(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const fault = intentionIdFault(request.rest);
   if (fault !== undefined) throw new HttpError(400, `Bad request: ${fault}`);
-  const found = await agent.store.read<"intention">({ kind: "intention", id: request.rest }, options).catch((error) => {
+  return shown(context, request, find(context, request, { id: request.rest }));
+}
+
+async function find({ agent }: ApiContext, request: HttpRequest, key: { readonly id: string; readonly between?: Ends }) {
+  const { options } = readParameters(request, agent);
+  const found = await agent.store.read<"intention">({ kind: "intention", ...key }, options).catch((error) => {
     if (messageOf(error).endsWith(intentionNotFound)) return undefined;
     throw error;
   });
-  const row = unlessHidden(found?.answer);
+  return unlessHidden(found?.answer);
+}
+
+async function shown(
+  { agent }: ApiContext,
+  request: HttpRequest,
+  found: Promise<IntentionRecord | undefined>,
+): Promise<HttpReply> {
+  const row = await found;
   if (row === undefined) throw new HttpError(404, intentionNotFound);
   return jsonReply(intentionJson(row), isPretty(request, agent));
 }
@@ -156,31 +164,27 @@ async function remove(context: ApiContext, request: HttpRequest): Promise<HttpRe
 
 function getExact(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const between = endsFrom(request);
-  return serveShared<"intentions">(context, request, {
-    ...reading(context, request),
-    query: { kind: "intentions", between },
-    render(rows, meta, pretty) {
-      const found = rows.find((row) => sameEnds(row, between));
-      if (found === undefined) return rendered(404, utf8(intentionNotFound), meta, undefined, textHeaders);
-      return rendered(200, jsonBody(intentionJson(found), pretty), meta, undefined);
-    },
+  const found = find(context, request, { id: "", between }).catch((error) => {
+    if (lacksNames(messageOf(error))) return findByMatch(context, request, between);
+    throw error;
   });
+  return shown(context, request, found);
 }
 
 async function putExact(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const ends = endsFrom(request);
   const draft = { ...(await readDraft(request)), ...ends, id: "" };
-  if ((await writeByNames(context, request, intentionPut(context, "upsert", draft))) === undefined) {
-    if (draft.permissions.length > 0) throw needsOurServers("Permissions");
-    await write(context, request, putById(context, draft, await idBetween(context, request, ends)));
+  if (!(await writeByNames(context, request, intentionPut(context, "upsert", draft)))) {
+    if (draft.permissions.length > 0) throw needsLaterServers();
+    await write(context, request, putById(context, draft, (await findByMatch(context, request, ends))?.id));
   }
   return booleanReply(true, isPretty(request, context.agent));
 }
 
 async function deleteExact(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const ends = endsFrom(request);
-  if ((await writeByNames(context, request, { kind: "intentionDeleteBetween", ...ends })) === undefined) {
-    const id = await idBetween(context, request, ends);
+  if (!(await writeByNames(context, request, { kind: "intentionDeleteBetween", ...ends }))) {
+    const id = (await findByMatch(context, request, ends))?.id;
     if (id !== undefined) await write(context, request, intentionDelete(id));
   }
   return booleanReply(true, isPretty(request, context.agent));
@@ -190,30 +194,27 @@ async function deleteExact(context: ApiContext, request: HttpRequest): Promise<H
  * Asks for a match, because a list would hide the row from a caller who deserves a denial. Asks the
  * primary datacenter, because a copy may lack the row.
  */
-async function idBetween({ agent }: ApiContext, request: HttpRequest, ends: Ends): Promise<string | undefined> {
+async function findByMatch({ agent }: ApiContext, request: HttpRequest, ends: Ends): Promise<IntentionRecord | undefined> {
   const query = { kind: "intentionMatch", side: "destination", ends: [ends.destination] } as const;
   const where = { datacenter: agent.config.acl.primaryDatacenter, ...writeOptions(request, agent) };
   const { answer } = await agent.store.read<"intentionMatch">(query, { ...where, consistency: "default" });
-  return answer[0]?.find((row) => sameEnds(row, ends))?.id;
+  return answer[0]?.find((row) => sameEnds(row, ends));
 }
 
-/** Undefined if the servers are those of Consul 1.8, which write only by ID. */
-export async function writeByNames(
-  context: ApiContext,
-  request: HttpRequest,
-  command: Command,
-): Promise<CommandResult | undefined> {
+/** False if the servers are those of Consul 1.8, which write only by ID. */
+async function writeByNames(context: ApiContext, request: HttpRequest, command: Command): Promise<boolean> {
   try {
-    return await write(context, request, command);
+    await write(context, request, command);
+    return true;
   } catch (error) {
-    if (failedWith(error, "unknown-method")) return undefined;
+    if (lacksNames(messageOf(error))) return false;
     throw error;
   }
 }
 
-export function needsOurServers(subject: string): AgentError {
-  const message = `Cannot write ${subject}: the servers are Consul 1.8, which has none. Use "consul intention create" and "delete"`;
-  return new AgentError("not-supported", { message });
+/** True for the errors of Consul 1.8 about a request that has names in place of an ID. */
+function lacksNames(message: string): boolean {
+  return /Invalid Intention operation: upsert|failed intention lookup: index error/.test(message);
 }
 
 async function write({ agent }: ApiContext, request: HttpRequest, command: Command): Promise<CommandResult> {

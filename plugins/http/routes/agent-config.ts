@@ -4,7 +4,6 @@
  * Secrets are shown as "hidden".
  */
 import { withoutSecrets } from "../../../core/config/discovery-text.ts";
-import { intentionsKind } from "../../../core/connect/service-intentions.ts";
 import type { Json, JsonObject } from "../../../core/types/json.ts";
 import type { AgentConfig, ListenAddress } from "../../../core/config/config.ts";
 import { formatDuration } from "../../../core/go/duration.ts";
@@ -222,9 +221,7 @@ function behaviour(config: AgentConfig): JsonObject {
     DiscardCheckOutput: config.discardCheckOutput,
     DiscoveryMaxStale: duration(config.discoveryMaxStale),
     EnableCentralServiceConfig: config.enableCentralServiceConfig,
-    ConfigEntryBootstrap: config.bootstrapEntries.map((entry) =>
-      "Kind" in entry ? { Kind: entry.Kind, Name: entry.Name } : { Kind: intentionsKind, Name: entry.destination.name },
-    ),
+    ConfigEntryBootstrap: config.bootstrapEntries.map(({ Kind, Name }) => ({ Kind, Name })),
     EnableDebug: config.enableDebug,
     EnableLocalScriptChecks: config.enableLocalScriptChecks,
     EnableRemoteScriptChecks: config.enableScriptChecks,

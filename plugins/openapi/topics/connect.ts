@@ -1,6 +1,7 @@
 /** Intentions, certificates and config entries. */
 import { chainShape, overridesShape } from "../../../core/connect/discovery-chain.ts";
-import { entryShapes, permissionsShape, type Shape, serviceIntentionsShape } from "../../../core/connect/entry-schema.ts";
+import { entryShapes, requestRulesShape } from "../../../core/connect/entry-schema.ts";
+import type { Shape } from "../../../core/connect/entry-shapes.ts";
 import { shapeSchema } from "../derived.ts";
 import {
   alwaysTrue,
@@ -47,22 +48,24 @@ import {
 const permissions = named(
   "HttpPermissions",
   "Rules for HTTP requests, instead of one action.",
-  shapeSchema(permissionsShape.fields["Permissions"] as Shape),
+  shapeSchema(requestRulesShape.fields["Permissions"] as Shape),
 );
 
 const intention = named(
   "Intention",
   "Allows or denies connections from one service to another.",
   object({
-    ...each("ID Description SourceNS SourceName DestinationNS DestinationName SourceType", string),
+    ...each("SourceNS SourceName DestinationNS DestinationName SourceType", string),
+    "ID?": [string, "Only an intention that was created by ID has one, and times and a hash."],
+    ...each("Description? SourcePeer? Hash?", string),
     "Action?": oneOf("allow", "deny"),
     "Permissions?": permissions,
-    DefaultAddr: string,
-    DefaultPort: integer,
-    Meta: stringMap,
+    "JWT?": shapeSchema(requestRulesShape.fields["JWT"] as Shape),
+    "DefaultAddr?": string,
+    "DefaultPort?": integer,
+    "Meta?": stringMap,
     Precedence: [integer, "Of the intentions that match, the highest decides."],
-    ...each("CreatedAt UpdatedAt", time),
-    Hash: orNull(string),
+    ...each("CreatedAt? UpdatedAt?", time),
     ...indexes,
   }),
 );
@@ -103,7 +106,7 @@ export const intentionTopic: Topic = {
     "GET /v1/connect/intentions/exact": {
       summary: "Read an intention by its names",
       acl: toRead,
-      uses: [...ends, blocking],
+      uses: [...ends, reading],
       answers: found,
     },
     "DELETE /v1/connect/intentions/exact": {
@@ -122,7 +125,9 @@ export const intentionTopic: Topic = {
       uses: [
         query("by", oneOf("source", "destination"), "The side on which the names must match.", "required"),
         query("name", strings, "The name of a service.", "required"),
-        reading,
+        blocking,
+        effective,
+        cached,
       ],
       answers: { 200: json(map(orNull(list(intention))), "The intentions for each name, by falling precedence.") },
     },
@@ -219,18 +224,23 @@ const entry = named(
   "ConfigEntry",
   "A config entry of any kind.",
   either(
-    ...Object.entries({ ...entryShapes, "service-intentions": serviceIntentionsShape }).map(([kind, shape]) =>
+    ...Object.entries(entryShapes).map(([kind, shape]) =>
       named(
         `${kind.replace(/(?:^|-)(.)/g, (_, letter) => letter.toUpperCase())}Entry`,
         `A config entry of the kind \`${kind}\`.`,
-        shapeSchema(shape, { Kind: oneOf(kind), Name: string, ...each("CreateIndex? ModifyIndex?", int64) }),
+        shapeSchema(shape, {
+          Kind: oneOf(kind),
+          ...(kind !== "mesh" && { Name: string }),
+          "Hash?": uint64,
+          ...each("CreateIndex? ModifyIndex?", int64),
+        }),
       ),
     ),
   ),
 );
 
 const toWriteEntry =
-  "`service:write` for the entry of a service, `intention:write` for `service-intentions`, and `mesh:write` for `proxy-defaults` and gateways. Without a rule for `mesh`, `operator:write` gives that.";
+  "`service:write` for the entry of a service, `intention:write` for `service-intentions`, and `mesh:write` for all other kinds. Without a rule for `mesh`, `operator:write` gives that.";
 
 const chain: Operation = {
   summary: "Read the discovery chain of a service",
@@ -268,13 +278,13 @@ export const configTopic: Topic = {
     },
     "GET /v1/config/{kind}": {
       summary: "List config entries",
-      acl: "Shows the entries with `service:read` for their names, and `proxy-defaults` to all.",
+      acl: "Shows the entries that the token may read, such as those of services with `service:read`.",
       uses: [filter, blocking],
       answers: { 200: json(list(entry), "The entries of the kind.") },
     },
     "GET /v1/config/{kind}/{name}": {
       summary: "Read a config entry",
-      acl: "`service:read` for the name, `intention:read` for `service-intentions`, and none for `proxy-defaults`.",
+      acl: "`service:read` for the name, `intention:read` for `service-intentions`, and none for `proxy-defaults` and `mesh`. A `jwt-provider` needs `mesh:read`, or `service:write` for any service.",
       uses: [blocking],
       answers: { 200: json(entry, "The entry."), 404: "There is no such entry." },
     },

@@ -21,16 +21,12 @@ const hcl = (...fragments: readonly string[]): ConfigSources => ({ ...dev, fragm
 describe("config_entries.bootstrap", () => {
   const withEntry = (entry: string) => hcl(`config_entries { bootstrap = [{ ${entry} }] }`);
 
-  it("leaves out a later kind, and a field for Envoy, with a warning", async () => {
-    const mesh = await loadConfig(withEntry('kind = "mesh"'), configHost());
-    assert.deepEqual(mesh.bootstrapEntries, []);
-    assert.match(mesh.warnings.join(), /\[0\] is left out: the kind "mesh"/);
-    const logs = await loadConfig(
-      withEntry('kind = "proxy-defaults", name = "global", access_logs { enabled = true }'),
-      configHost(),
-    );
-    assert.deepEqual(logs.bootstrapEntries, [{ Kind: "proxy-defaults", Name: "global" }]);
-    assert.match(logs.warnings.join(), /"access_logs" is left out/);
+  it("leaves out a kind for peering with a warning, and keeps what is for Envoy", async () => {
+    const exported = await loadConfig(withEntry('kind = "exported-services", name = "default"'), configHost());
+    assert.deepEqual(exported.bootstrapEntries, []);
+    assert.match(exported.warnings.join(), /\[0\] is left out: the kind "exported-services"/);
+    const mesh = await loadConfig(withEntry('kind = "mesh", transparent_proxy { mesh_destinations_only = true }'), configHost());
+    assert.deepEqual(mesh.bootstrapEntries, [{ Kind: "mesh", Name: "mesh", TransparentProxy: { MeshDestinationsOnly: true } }]);
   });
 
   it("refuses a kind or a field that is mistyped", async () => {

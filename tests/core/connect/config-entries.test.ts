@@ -12,7 +12,7 @@ describe("a config entry", () => {
   it("comes off the wire exactly as it is stored, so that replication finds no difference", () => {
     for (const written of [...sampleEntries, { ...web, Meta: JSON.parse('{"__proto__":"\\ud800"}') }]) {
       const record = { entry: parseEntry(written), createIndex: 1, modifyIndex: 2 };
-      assert.deepEqual(decodeEntryRecord(decode(encode(encodeEntryRecord(record)))), record);
+      assert.deepEqual(decodeEntryRecord(decode(encode(encodeEntryRecord(record))), record.entry.Kind), record);
       assert.ok(isStoredEntry(record.entry));
     }
   });
@@ -21,7 +21,7 @@ describe("a config entry", () => {
     for (let ConnectTimeout = 1; ConnectTimeout < 9e18; ConnectTimeout = Math.ceil(ConnectTimeout * 1.02)) {
       const record = { entry: parseEntry({ ...web, Kind: "service-resolver", ConnectTimeout }), createIndex: 1, modifyIndex: 2 };
       assert.ok(isStoredEntry(record.entry), `${ConnectTimeout} ns`);
-      assert.deepEqual(decodeEntryRecord(decode(encode(encodeEntryRecord(record)))), record);
+      assert.deepEqual(decodeEntryRecord(decode(encode(encodeEntryRecord(record))), record.entry.Kind), record);
     }
   });
 
@@ -34,9 +34,9 @@ describe("a config entry", () => {
     assert.throws(() => parseEntry({ ...web, Kind: "ingress-gateway", Listeners }), /at most 64 listeners/);
   });
 
-  it("may have fields of later versions while they ask for nothing", () => {
-    assert.deepEqual(parseEntry({ ...web, TransparentProxy: {}, Namespace: "default", ModifyIndex: 7 }), web);
-    assert.throws(() => parseEntry({ ...web, Mode: "transparent" }), /invalid config key "Mode"/);
+  it("may be written back as it was read, but not with a mistyped key", () => {
+    assert.deepEqual(parseEntry({ ...web, TransparentProxy: {}, Namespace: "default", Hash: 1e19, ModifyIndex: 7 }), web);
+    assert.throws(() => parseEntry({ ...web, Namespace: "team" }), /invalid config key "Namespace"/);
     assert.throws(() => parseEntry({ ...web, Protocl: "" }), /invalid config key "Protocl"/);
   });
 

@@ -39,7 +39,7 @@ function queryOf(line: string): Query {
   assert.equal(verb, "chain");
   const given = hcl(rest);
   const overrides = decodeStruct(overridesShape, given, "agent");
-  return { kind: "discoveryChain", service, compileIn: String(given["compile_dc"] ?? "dc1"), useIn: "dc1", overrides };
+  return { kind: "discoveryChain", service, compileIn: String(given["compile_dc"] ?? "dc1"), legacyUseIn: "dc1", overrides };
 }
 
 function drawn(chain: DiscoveryChain, key: string, label: string): readonly string[] {

@@ -4,6 +4,7 @@ import { configEntryRoutine } from "../../../plugins/connect/config-entries.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
 import type { QueryOf } from "../../../core/catalog/model/queries.ts";
+import { entryKinds } from "../../../core/connect/entry-schema.ts";
 import { sampleEntries } from "../../support/config-entries.ts";
 import { createAgent, createCluster } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -72,7 +73,7 @@ describe("config_entries.bootstrap", () => {
       raft: { write },
       logger: { log: (_level: string, _message: string, { name }: { name: string }) => logged.push(name) },
     } as never).reconfigure?.();
-    const { answer } = catalog.evaluate<"configEntries">({ kind: "configEntries", entryKind: "" });
+    const { answer } = catalog.evaluate<"configEntries">({ kind: "configEntries", entryKinds });
     assert.deepEqual(
       answer.map(({ entry }) => entry),
       [putDefaults("web").entry, gateway],
@@ -93,8 +94,8 @@ describe("a token for one service", () => {
 
   const watched = [
     [{ kind: "configEntry", entryKind: "service-defaults", name: "web" }, "web"],
-    [{ kind: "configEntries", entryKind: "" }, "web"],
-    [{ kind: "serviceConfig", name: "web", upstreams: ["db"] }, "db"],
+    [{ kind: "configEntries", entryKinds }, "web"],
+    [{ kind: "serviceConfig", name: "web", upstreams: [["db", ""]] }, "db"],
   ] as const;
   for (const [query, removed] of watched)
     it(`wakes from ${query.kind} when the entry of ${removed} is removed`, async () => {
@@ -112,7 +113,7 @@ describe("a token for one service", () => {
     const rig = new Rig();
     rig.grant("t", "service:DB:write");
     await rig.aclStore.write(putDefaults("DB"), options);
-    assert.deepEqual(rig.catalog.evaluate({ kind: "serviceConfig", name: "db", upstreams: ["db"] }).answer, {});
+    assert.deepEqual(rig.catalog.evaluate({ kind: "serviceConfig", name: "db", upstreams: [["db", ""]] }).answer, {});
   });
 
   it("cannot resolve the defaults of another, nor pose as replication", async () => {

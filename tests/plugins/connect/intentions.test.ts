@@ -9,7 +9,15 @@ const permissions = [{ Action: "allow", HTTP: { PathPrefix: "/v1", Methods: ["GE
 describe("intentions by names", () => {
   let cluster: Awaited<ReturnType<typeof createCluster>>;
   before(async () => {
-    cluster = await createCluster({ servers: 1, clients: 1, config: { default_intention_policy: "deny" } });
+    const bootstrap = [
+      { Kind: "proxy-defaults", Config: { protocol: "http" } },
+      { Kind: "jwt-provider", Name: "okta", JSONWebKeySet: { Local: { Filename: "keys.json" } } },
+    ];
+    cluster = await createCluster({
+      servers: 1,
+      clients: 1,
+      config: { default_intention_policy: "deny", config_entries: { bootstrap } },
+    });
   });
   after(() => cluster.stop());
 
@@ -24,14 +32,18 @@ describe("intentions by names", () => {
     const exact = `connect/intentions/exact?source=web&destination=${role}`;
     const entry = `config/service-intentions/${role}`;
     const head = { Kind: "service-intentions", Name: role };
-    const verdict = async (reason: RegExp) => {
+    const authorized = async (reason: RegExp) => {
       const question = { Target: role, ClientCertURI: "spiffe://a.consul/ns/default/dc/dc1/svc/web" };
       const { Authorized } = await insist(
         () => ask("POST agent/connect/authorize", question),
         ({ Reason }) => reason.test(Reason),
       );
-      assert.deepEqual(await ask(`GET ${exact.replace("exact", "check")}`), { Allowed: Authorized });
       return Authorized;
+    };
+    const verdict = async (reason: RegExp) => {
+      const Allowed = await authorized(reason);
+      assert.deepEqual(await ask(`GET ${exact.replace("exact", "check")}`), { Allowed });
+      return Allowed;
     };
 
     it(`${role}: exact creates, changes and deletes, and authorize follows (CVE-2021-36213)`, async () => {
@@ -40,20 +52,18 @@ describe("intentions by names", () => {
       const first = await ask(`GET ${exact}`);
       assert.equal(await verdict(/^Matched intention: ALLOW/), true);
       await ask(`PUT ${exact}`, first);
-      assert.deepEqual(await ask(`GET connect/intentions/${first.ID}`), first);
+      assert.deepEqual(await ask(`GET ${exact}`), first);
       await ask(`PUT ${exact}`, { Permissions: permissions });
-      const { ID, Action, Permissions, Hash } = await ask(`GET ${exact}`);
-      assert.deepEqual([ID, Action, Permissions, Hash === first.Hash], [first.ID, undefined, permissions, false]);
+      const { ID, Action, Permissions } = await ask(`GET ${exact}`);
+      assert.deepEqual([ID, Action, Permissions], [undefined, undefined, permissions]);
       assert.equal(await verdict(/^Matched L7 intention/), false);
       assert.deepEqual([await ask(`DELETE ${exact}`), await ask(`DELETE ${exact}`)], [true, true]);
       assert.equal(await ask(`GET ${exact}`), "404 Intention not found");
-      assert.equal(await ask(`GET connect/intentions/${ID}`), "404 Intention not found");
     });
 
     it(`${role}: an entry replaces the destination's intentions, and ?cas cannot undo a removal`, async () => {
       await ask(`PUT ${exact}`, { Action: "allow" });
       await ask(`PUT ${exact.replace("web", "old")}`, { Action: "allow" });
-      const { ID } = await ask(`GET ${exact}`);
       const given = {
         ...head,
         meta: [{ by: "ci" }],
@@ -71,11 +81,53 @@ describe("intentions by names", () => {
       assert.equal(await ask(`PUT config?cas=${read.ModifyIndex}`, read), true);
       assert.deepEqual(await ask("GET config/service-intentions?filter=Meta.by==ci"), [read]);
       assert.deepEqual(await ask("GET config/service-intentions?filter=Meta.by==me"), []);
-      assert.equal(await ask(`DELETE connect/intentions/${ID}`), true);
+      assert.equal(await ask(`DELETE ${exact}`), true);
       assert.equal(await ask(`PUT config?cas=${read.ModifyIndex}`, read), false);
       assert.equal(await ask(`DELETE ${entry}?cas=${read.ModifyIndex}`), false);
       await ask(`DELETE ${entry}`);
       assert.match(await ask(`GET ${entry}`), /^404 Config entry not found/);
+    });
+
+    it(`${role}: a source in a peer is no local service, and a connection has no JWT`, async () => {
+      const [local, remote] = [
+        { Name: "web", Action: "allow" },
+        { Name: "web", Peer: "east", Action: "allow" },
+      ];
+      await ask("PUT config", { ...head, Sources: [remote, { Name: "*", Action: "deny" }] });
+      assert.equal(await verdict(/^Matched intention: DENY default\/\*/), false);
+      assert.deepEqual(await ask("GET connect/intentions/match?by=source&name=web").then(({ web }) => web.length), 1);
+      await ask("PUT config", { ...head, Sources: [remote, local], JWT: { Providers: [{ Name: "okta" }] } });
+      assert.equal(await authorized(/demands a JWT/), false);
+      await ask(`PUT ${exact.replace("web", "api")}`, { Action: "deny" });
+      await ask(`DELETE ${exact}`);
+      const { Sources, JWT } = await ask(`GET ${entry}`);
+      assert.deepEqual(
+        Sources.map(({ Name, Peer }: typeof remote) => [Name, Peer]),
+        [
+          ["web", "east"],
+          ["api", undefined],
+        ],
+      );
+      assert.deepEqual(JWT, { Providers: [{ Name: "okta" }] });
+      await ask(`DELETE ${entry}`);
+    });
+
+    it(`${role}: permissions keep their service from changing to tcp`, async () => {
+      await ask(`PUT ${exact}`, { Permissions: permissions });
+      for (const change of [{ Kind: "service-defaults", Name: role, Protocol: "tcp" }, { Kind: "proxy-defaults" }])
+        assert.match(await ask("PUT config", change), /incompatible with L7 intentions/);
+      await ask(`DELETE ${entry}`);
+    });
+
+    it(`${role}: a write by names drops no Meta of an intention with an ID`, async () => {
+      const { ID } = await ask("POST connect/intentions", {
+        SourceName: "a",
+        DestinationName: role,
+        Action: "deny",
+        Meta: { by: "ci" },
+      });
+      assert.match(await ask(`PUT ${exact}`, { Action: "allow" }), /would lose its Meta/);
+      assert.equal(await ask(`DELETE connect/intentions/${ID}`), true);
     });
 
     it(`${role}: a bad source keeps the whole entry out, and no condition is dropped`, async () => {
@@ -83,7 +135,7 @@ describe("intentions by names", () => {
       for (const [source, fault] of [
         [good, /defines "web" more than once/],
         [{ Name: "a" }, /Sources\[1\].*Action must be set/s],
-        [{ ...good, Name: "a", Peer: "east" }, /Sources\[1\].Peer/],
+        [{ ...good, Name: "a", SamenessGroup: "east" }, /Sources\[1\].SamenessGroup is a feature of Consul Enterprise/],
         [{ ...good, Name: "a", Permissions: permissions }, /Action must be omitted/],
         [{ Name: "a", Permissions: [{ Action: "deny", HTTP: { PathExact: "x" } }] }, /doesn't start with/],
       ] as const)

@@ -28,17 +28,22 @@ const knownToAll: ReadonlySet<Command["kind"]> = new Set([
   "barrier",
 ]);
 
-/** An archive may hold records of the latest format. */
-const ofFormat3: ReadonlySet<Command["kind"]> = new Set(["kvHistorySet", "restoreBegin"]);
+/** An archive may hold records of the latest format. Earlier ones check config entries less. */
+const ofFormat4: ReadonlySet<Command["kind"]> = new Set(["configEntryPut", "configEntryDelete", "restoreBegin"]);
+
+function formatOf(command: Command): number {
+  if (ofFormat4.has(command.kind) || (command.kind === "intentionPut" && command.intention.id === "")) return 4;
+  return command.kind === "kvHistorySet" ? 3 : 2;
+}
 
 /** A server that has not answered since this one started is ignored: it may be gone for good. */
 export function refusalForOlder(
-  { kind }: Pick<Command, "kind">,
+  command: Command,
   servers: readonly RaftServer[],
   peers: Pick<Peers, "formatOf">,
 ): CommandResult | undefined {
-  if (knownToAll.has(kind)) return undefined;
-  const needed = ofFormat3.has(kind) ? 3 : 2;
+  if (knownToAll.has(command.kind)) return undefined;
+  const needed = formatOf(command);
   const older = servers.find(({ id }) => (peers.formatOf(id) ?? dataFormat) < needed);
   if (older === undefined) return undefined;
   return {

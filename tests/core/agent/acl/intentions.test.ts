@@ -61,11 +61,11 @@ describe("intentions", () => {
   it("are matched only with a permission to every name, and form entries only with one to the destination", async () => {
     const rig = filled();
     await assert.rejects(rig.read("web", matchOf("web", "db")), /'intention:read' on "db"/);
-    const found = await rig.aclStore.read<"intentions">(
-      { kind: "intentions", isForEntries: true },
+    const found = await rig.aclStore.read<"configEntries">(
+      { kind: "configEntries", entryKinds: ["service-intentions"] },
       { consistency: "default", token: "web" },
     );
-    assert.equal(found.answer.map(({ id }) => id).join(), "b");
+    assert.equal(found.answer.map(({ entry }) => entry.Name).join(), "web");
   });
 
   for (const query of [matchOf("web"), { kind: "intentions" } as const])

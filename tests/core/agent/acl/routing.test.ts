@@ -1,3 +1,4 @@
+import { entryKinds } from "../../../../core/connect/entry-schema.ts";
 import { copiedIntentions } from "../../../../plugins/connect/config-entries.ts";
 import { tableCopy } from "../../../../plugins/connect/table-copy.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
@@ -25,7 +26,7 @@ describe("prepared queries, config entries and intentions", () => {
     const restoring = restored.restore();
     for (const bytes of catalog.snapshot()) restoring.push(bytes);
     restoring.finish();
-    for (const query of [{ kind: "preparedQueries" }, { kind: "configEntries", entryKind: "" }, { kind: "intentions" }] as const)
+    for (const query of [{ kind: "preparedQueries" }, { kind: "configEntries", entryKinds }, { kind: "intentions" }] as const)
       assert.deepEqual(restored.evaluate<typeof query.kind>(query), catalog.evaluate<typeof query.kind>(query));
   });
 
@@ -33,7 +34,7 @@ describe("prepared queries, config entries and intentions", () => {
     const { aclStore } = filled();
     const queries = await aclStore.read<"preparedQueries">({ kind: "preparedQueries" }, as("t"));
     assert.equal(queries.answer.map(({ id, token }) => `${id} ${token}`).join(), "q <hidden>");
-    const entries = await aclStore.read<"configEntries">({ kind: "configEntries", entryKind: "" }, as("t"));
+    const entries = await aclStore.read<"configEntries">({ kind: "configEntries", entryKinds }, as("t"));
     assert.equal(entries.answer.map(({ entry }) => entry.Name).join(), "web");
     await assert.rejects(
       aclStore.read({ kind: "configEntry", entryKind: "service-defaults", name: "DB" }, as("t")),

@@ -1,0 +1,17 @@
+/** Tells servers of Consul 1.8 from those that keep intentions as config entries. */
+import { messageOf, type ReadOptions, type StoreApi } from "../../core/plugin/mod.ts";
+
+/** Asks for an entry that everyone may read. Unlike gossip tags, this works in any datacenter. */
+export async function knowsLaterKinds(store: Pick<StoreApi, "read">, options: ReadOptions): Promise<boolean> {
+  try {
+    await store.read({ kind: "configEntry", entryKind: "mesh", name: "mesh" }, options);
+    return true;
+  } catch (error) {
+    if (isUnknownKind(messageOf(error))) return false;
+    throw error;
+  }
+}
+
+export function isUnknownKind(message: string): boolean {
+  return message.includes("invalid config entry kind: ");
+}
