@@ -535,14 +535,15 @@ export class Agent implements AgentApi {
   }
 
   #nodeInfo() {
-    const { nodeName, advertiseAddr, datacenter, taggedAddresses, nodeMeta } = this.#config;
+    const { nodeName, advertiseAddr, datacenter, taggedAddresses, nodeMeta, locality, reportedVersion } = this.#config;
     return {
       id: this.nodeId,
       node: nodeName,
       address: advertiseAddr,
       datacenter,
       taggedAddresses,
-      meta: { "consul-network-segment": "", ...nodeMeta },
+      meta: { "consul-network-segment": "", "consul-version": reportedVersion, ...nodeMeta },
+      ...(locality && { locality }),
     };
   }
 

@@ -21,7 +21,7 @@ import type { AgentConfig, DnsConfig, TelemetryConfig } from "./config.ts";
 import type { GossipConfig } from "../swim/config.ts";
 import type { Settings } from "./schema/decode.ts";
 import { fillCheck, fillService } from "./definition-addresses.ts";
-import { checkFromFile, serviceFromFile } from "./definitions.ts";
+import { checkFromFile, localityOf, serviceFromFile } from "./definitions.ts";
 import { addressesOf, portMax, portsOf } from "./network.ts";
 import { expandTemplate } from "./addresses/sockaddr.ts";
 import { messageOf } from "../types/errors.ts";
@@ -66,6 +66,7 @@ export function buildConfig(settings: Settings, options: BuildOptions): AgentCon
     nodeName: values.text("node_name").trim() || host.hostname(),
     nodeId: values.text("node_id").toLowerCase(),
     nodeMeta: values.map("node_meta"),
+    locality: localityOf(values.text("locality.region"), values.text("locality.zone")),
     reportedVersion: reportedVersion(values),
     protocol: values.number("protocol"),
     dataDir: dataDir === "" || devMode ? undefined : dataDir,

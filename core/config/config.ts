@@ -3,6 +3,7 @@
  * checked. Each field is named after its key in the configuration file, in camelCase;
  * core/config/schema/keys.ts lists all keys. Durations are in milliseconds.
  */
+import type { Locality } from "../catalog/model/records.ts";
 import type { GossipConfig } from "../swim/config.ts";
 import type { ConfigEntry } from "../connect/config-entries.ts";
 import type { AclConfig } from "./acl.ts";
@@ -28,6 +29,7 @@ export interface AgentConfig {
   /** Empty when the agent has to read its ID from the data directory, or make a new one. */
   readonly nodeId: string;
   readonly nodeMeta: StringMap;
+  readonly locality: Locality | undefined;
   /**
    * The release of Consul that this agent claims to be. Other agents, Nomad and Terraform read it
    * and expect the features of that release.

@@ -1,5 +1,6 @@
 /** Turns services and checks that were decoded from a configuration file into definitions. */
-import type { ServiceAddress } from "../catalog/model/records.ts";
+import { proxyRecord } from "../connect/proxy-shape.ts";
+import type { Locality, ServiceAddress } from "../catalog/model/records.ts";
 import type { JsonObject } from "../types/json.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Setting, Settings } from "./schema/decode.ts";
@@ -24,6 +25,11 @@ export function serviceFromFile(service: Settings, problems: string[]): ServiceD
   const weightProblem = weightsProblem(weights);
   if (weightProblem !== undefined) problems.push(`Invalid weight definition for service ${name}: ${weightProblem}`);
 
+  const locality = localityOf(text(service, "locality.region"), text(service, "locality.zone"));
+  const socketPath = text(service, "socket_path");
+  if (socketPath !== "" && (text(service, "address") !== "" || number(service, "port", 0) !== 0))
+    problems.push(`service ${name} has a socket_path, and also an address or a port. Remove one of them`);
+
   const checks = ((service.get("checks") ?? []) as readonly Settings[]).map((check) => checkFromFile(check, problems));
   const single = service.get("check") as Settings | undefined;
   if (single !== undefined) checks.push(checkFromFile(single, problems));
@@ -42,6 +48,8 @@ export function serviceFromFile(service: Settings, problems: string[]): ServiceD
       port: number(port, "port", 0),
       isDefault: port.get("default") === true,
     })),
+    ...(socketPath && { socketPath }),
+    ...(locality && { locality }),
     weights,
     token: text(service, "token"),
     enableTagOverride: service.get("enable_tag_override") === true,
@@ -50,6 +58,10 @@ export function serviceFromFile(service: Settings, problems: string[]): ServiceD
     connectNative: service.get("connect.native") === true,
     sidecar: sidecar(service.get("connect.sidecar_service") as Settings | undefined, problems),
   };
+}
+
+export function localityOf(region: string, zone: string): Locality | undefined {
+  return region === "" && zone === "" ? undefined : { region, zone };
 }
 
 /** Like {@link serviceFromFile}, for a check. */
@@ -102,7 +114,13 @@ export function checkFromFile(check: Settings, problems: string[]): CheckDefinit
 }
 
 /** Any other kind in a file counts as a typical service, as in Consul. */
-const knownKinds: ReadonlySet<string> = new Set(["connect-proxy", "mesh-gateway", "terminating-gateway", "ingress-gateway"]);
+const knownKinds: ReadonlySet<string> = new Set([
+  "connect-proxy",
+  "mesh-gateway",
+  "terminating-gateway",
+  "ingress-gateway",
+  "api-gateway",
+]);
 
 function text(settings: Settings, key: string): string {
   return (settings.get(key) ?? "") as string;
@@ -129,52 +147,24 @@ function sidecar(given: Settings | undefined, problems: string[]): ServiceDefini
   return definition;
 }
 
-/** The field names of Consul's Proxy object, by their keys in a configuration file. */
-const proxyNames: Readonly<Record<string, string>> = {
-  destination_service_name: "DestinationServiceName",
-  destination_service_id: "DestinationServiceID",
-  local_service_address: "LocalServiceAddress",
-  local_service_port: "LocalServicePort",
-  config: "Config",
-  upstreams: "Upstreams",
-  destination_type: "DestinationType",
-  destination_namespace: "DestinationNamespace",
-  destination_name: "DestinationName",
-  datacenter: "Datacenter",
-  local_bind_address: "LocalBindAddress",
-  local_bind_port: "LocalBindPort",
-  mesh_gateway: "MeshGateway",
-  mode: "Mode",
-  expose: "Expose",
-  checks: "Checks",
-  paths: "Paths",
-  path: "Path",
-  local_path_port: "LocalPathPort",
-  listener_port: "ListenerPort",
-  protocol: "Protocol",
-};
-
 function proxy(service: Settings): JsonObject | undefined {
   const inner: Settings = new Map();
   for (const [key, value] of service) if (key.startsWith("proxy.")) inner.set(key.slice("proxy.".length), value);
-  return inner.size === 0 ? undefined : named(inner);
+  return proxyRecord(nested(inner));
 }
 
-/**
- * Turns dotted keys back into nested objects with Consul's field names. Free-form values stay as
- * they are.
- */
-function named(settings: Settings): JsonObject {
+/** Turns dotted keys back into nested objects. Free-form values stay as they are. */
+function nested(settings: Settings): JsonObject {
   const out: Record<string, unknown> = {};
   for (const [key, value] of settings) {
-    const path = key.split(".").map((part) => proxyNames[part] as string);
+    const path = key.split(".");
     let at = out;
     for (const part of path.slice(0, -1)) {
       at[part] ??= {};
       at = at[part] as Record<string, unknown>;
     }
     at[path[path.length - 1] as string] = Array.isArray(value)
-      ? value.map((element: Setting) => (element instanceof Map ? named(element) : element))
+      ? value.map((element: Setting) => (element instanceof Map ? nested(element) : element))
       : value;
   }
   return out as JsonObject;

@@ -10,6 +10,7 @@ import { freeDepthMax } from "../types/work-limits.ts";
 interface Service {
   readonly kind: string;
   readonly port: number;
+  readonly socketPath?: string | undefined;
   readonly connectNative: boolean;
   readonly proxy?: JsonObject | undefined;
   readonly sidecar?: { readonly id: string; readonly sidecar?: unknown; readonly proxy?: JsonObject | undefined } | undefined;
@@ -26,21 +27,27 @@ export function proxyProblems(service: Service): readonly string[] {
     if (service.sidecar.id !== "") problems.push("A SidecarService cannot specify an ID as this is managed by the agent");
     if (service.sidecar.sidecar !== undefined) problems.push("A SidecarService cannot have a nested SidecarService");
   }
-  const configured = [proxy, service.sidecar?.proxy ?? {}].flatMap((each) => [each, ...objectsOf(each, "Upstreams")]);
+  const configured = [proxy, service.sidecar?.proxy ?? {}].flatMap((each) => [
+    each,
+    ...objectsOf(each, "Upstreams"),
+    ...objectsOf(each, "EnvoyExtensions"),
+  ]);
   // The values of `Config` are one level below it.
-  if (configured.some((part) => isDeeperThan(freeDepthMax + 1, part["Config"])))
+  if (configured.some((part) => isDeeperThan(freeDepthMax + 1, part["Config"] ?? part["Arguments"])))
     problems.push(`The Config of a proxy or of an upstream is nested deeper than ${freeDepthMax} levels`);
   return problems;
 }
 
-const gatewayKinds: ReadonlySet<string> = new Set(["mesh-gateway", "terminating-gateway", "ingress-gateway"]);
+const gatewayKinds: ReadonlySet<string> = new Set(["mesh-gateway", "terminating-gateway", "ingress-gateway", "api-gateway"]);
 
 function connectProxyProblems(service: Service, proxy: JsonObject): readonly string[] {
   const problems: string[] = [];
   if (textOf(proxy, "DestinationServiceName").trim() === "") {
     problems.push("Proxy.DestinationServiceName must be non-empty for Connect proxy services");
   }
-  if (service.port === 0) problems.push("Port must be set for a Connect proxy");
+  if (textOf(proxy, "DestinationServiceName") === "*")
+    problems.push("Proxy.DestinationServiceName must name one service, and cannot be a wildcard");
+  if (service.port === 0 && !service.socketPath) problems.push("Port must be set for a Connect proxy");
   if (service.connectNative) problems.push("A Proxy cannot also be Connect Native, only typical services");
   return [...problems, ...upstreamProblems(objectsOf(proxy, "Upstreams")), ...exposeProblems(objectOf(proxy, "Expose"))];
 }
@@ -50,45 +57,58 @@ function upstreamProblems(upstreams: readonly JsonObject[]): readonly string[] {
   const destinations = new Set<string>();
   const binds = new Set<string>();
   for (const upstream of upstreams) {
-    const type = textOf(upstream, "DestinationType") || "service";
-    const name = textOf(upstream, "DestinationName");
-    const port = numberOf(upstream, "LocalBindPort");
-    if (type !== "service" && type !== "prepared_query") problems.push(`unknown upstream destination type: ${goQuote(type)}`);
-    else if (name === "") problems.push("upstream destination name cannot be empty");
-    else if (port === 0) problems.push("upstream local bind port cannot be zero");
-    else {
-      const parts = [type, name, textOf(upstream, "DestinationNamespace"), textOf(upstream, "Datacenter")].map(goQuote);
-      const destination = `[type=${parts[0]}, name=${parts[1]}, namespace=${parts[2]}, datacenter=${parts[3]}]`;
-      const bind = `${textOf(upstream, "LocalBindAddress") || "127.0.0.1"}:${port}`;
-      if (destinations.has(destination)) problems.push(`upstreams cannot contain duplicates of ${destination}`);
-      if (binds.has(bind)) {
-        problems.push(`upstreams cannot contain duplicates by local bind address and port; ${goQuote(bind)} is specified twice`);
-      }
-      destinations.add(destination);
-      binds.add(bind);
+    const problem = upstreamProblem(upstream);
+    if (problem !== undefined) {
+      problems.push(problem);
+      continue;
     }
+    const [name, namespace, datacenter, peer] = ["DestinationName", "DestinationNamespace", "Datacenter", "DestinationPeer"].map(
+      (key) => goQuote(textOf(upstream, key)),
+    );
+    const type = goQuote(textOf(upstream, "DestinationType") || "service");
+    const where = upstream["DestinationPeer"] ? `peer=${peer}` : `datacenter=${datacenter}`;
+    const destination = `[type=${type}, name=${name}, namespace=${namespace}, ${where}]`;
+    const bind =
+      textOf(upstream, "LocalBindSocketPath") ||
+      `${textOf(upstream, "LocalBindAddress") || "127.0.0.1"}:${numberOf(upstream, "LocalBindPort")}`;
+    if (destinations.has(destination)) problems.push(`upstreams cannot contain duplicates of ${destination}`);
+    if (binds.has(bind) && !upstream["CentrallyConfigured"]) {
+      problems.push(`upstreams cannot contain duplicates by local bind address and port; ${goQuote(bind)} is specified twice`);
+    }
+    destinations.add(destination);
+    binds.add(bind);
   }
   return problems;
+}
+
+function upstreamProblem(upstream: JsonObject): string | undefined {
+  const type = textOf(upstream, "DestinationType") || "service";
+  if (type !== "service" && type !== "prepared_query") return `unknown upstream destination type: ${goQuote(type)}`;
+  if (!upstream["DestinationName"]) return "upstream destination name cannot be empty";
+  if (upstream["DestinationPeer"] && upstream["Datacenter"]) return "an upstream has either a peer or a datacenter, not both";
+  // An agent adds such an upstream to hold central defaults. It has no listener.
+  if (upstream["CentrallyConfigured"]) return undefined;
+  if (upstream["DestinationName"] === "*") return "an upstream must name one service, and cannot be a wildcard";
+  const { LocalBindPort: port, LocalBindSocketPath: socket } = upstream;
+  if (port && socket) return "an upstream has either a local bind port or a socket path, not both";
+  return port || socket ? undefined : "upstream local bind port cannot be zero";
 }
 
 const portMax = 65535;
 
 function exposeProblems(expose: JsonObject): readonly string[] {
   const problems: string[] = [];
-  const paths = new Set<string>();
   const listeners = new Set<number>();
   for (const exposed of objectsOf(expose, "Paths")) {
     const path = textOf(exposed, "Path");
     const port = numberOf(exposed, "ListenerPort");
     const protocol = textOf(exposed, "Protocol").toLowerCase();
     if (path === "") problems.push("expose.paths: empty path exposed");
-    if (paths.has(path)) problems.push("expose.paths: duplicate paths exposed");
     if (listeners.has(port)) problems.push("expose.paths: duplicate listener ports exposed");
     if (port <= 0 || port > portMax) problems.push(`expose.paths: invalid listener port: ${port}`);
     if (!["", "http", "http2"].includes(protocol)) {
       problems.push(`protocol '${protocol}' not supported for path: ${path}, must be in: [http2 http]`);
     }
-    paths.add(path);
     listeners.add(port);
   }
   return problems;
@@ -96,10 +116,12 @@ function exposeProblems(expose: JsonObject): readonly string[] {
 
 function gatewayProblems(service: Service, proxy: JsonObject): readonly string[] {
   const problems: string[] = [];
-  // The listeners of an ingress gateway have ports of their own.
-  if (service.port === 0 && service.kind !== "ingress-gateway") problems.push(`Port must be non-zero for a ${service.kind}`);
+  // The listeners of an ingress or API gateway have ports of their own.
+  if (service.port === 0 && service.kind !== "ingress-gateway" && service.kind !== "api-gateway")
+    problems.push(`Port must be non-zero for a ${service.kind}`);
   if (service.sidecar !== undefined) problems.push(`A ${service.kind} cannot have a sidecar service defined`);
-  for (const name of ["DestinationServiceName", "DestinationServiceID", "LocalServiceAddress", "LocalServicePort", "Upstreams"]) {
+  const local = ["LocalServiceAddress", "LocalServicePort", "LocalServiceSocketPath"];
+  for (const name of ["DestinationServiceName", "DestinationServiceID", ...local, "Upstreams"]) {
     const value = proxy[name];
     const empty = value === undefined || value === "" || value === 0 || (Array.isArray(value) && value.length === 0);
     if (!empty) problems.push(`The Proxy.${name} configuration is invalid for a ${service.kind}`);

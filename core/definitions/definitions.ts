@@ -7,7 +7,7 @@
  *
  * Durations are in milliseconds. Defaults that depend on the agent are not filled in yet.
  */
-import type { ServiceAddress, ServicePort, Weights } from "../catalog/model/records.ts";
+import type { Locality, ServiceAddress, ServicePort, Weights } from "../catalog/model/records.ts";
 import type { JsonObject, StringMap } from "../types/json.ts";
 import type { Millis } from "../types/ids.ts";
 
@@ -23,12 +23,14 @@ export interface ServiceDefinition {
   readonly port: number;
   /** Ports with names, instead of `port`. */
   readonly ports: readonly ServicePort[];
+  readonly socketPath?: string | undefined;
+  readonly locality?: Locality | undefined;
   readonly weights: Weights | undefined;
   readonly token: string;
   readonly enableTagOverride: boolean;
   /** The checks of both `check` and `checks`. */
   readonly checks: readonly CheckDefinition[];
-  /** Consul's Proxy object with its CamelCase keys, as it was given. */
+  /** Consul's Proxy object with its CamelCase keys. */
   readonly proxy: JsonObject | undefined;
   readonly connectNative: boolean;
   readonly sidecar: ServiceDefinition | undefined;

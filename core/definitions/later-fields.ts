@@ -19,7 +19,6 @@ export const tenancy: LaterFields = {
 
 export const laterNode: LaterFields = {
   ...tenancy,
-  Locality: { refusal: "Localities are a Consul Enterprise feature" },
   PeerName: { refusal: unsupported("Cluster peerings") },
 };
 
@@ -32,7 +31,6 @@ export const laterQueryTarget: LaterFields = {
 
 export const laterService: LaterFields = {
   ...laterNode,
-  SocketPath: { refusal: unsupported("Services behind Unix sockets") },
   // Replies of agents have these two fields, and programs copy replies into registrations.
   ContentHash: { informs: true },
   Datacenter: { informs: true },
@@ -54,20 +52,4 @@ export const laterIntention: LaterFields = {
   JWT: { refusal: "A JWT can be demanded only in a service-intentions entry" },
 };
 
-export const laterProxy: LaterFields = {
-  AccessLogs: { refusal: unsupported("Access logs of proxies") },
-  EnvoyExtensions: { refusal: unsupported("Extensions of Envoy") },
-  LocalServiceSocketPath: { refusal: unsupported("Services behind Unix sockets") },
-  Mode: { neutral: "direct", refusal: unsupported("Transparent proxies") },
-  MutualTLSMode: { refusal: unsupported("Modes of mutual TLS") },
-  TransparentProxy: { refusal: unsupported("Transparent proxies") },
-};
-
-export const laterUpstream: LaterFields = {
-  CentrallyConfigured: { informs: true },
-  DestinationPartition: partition,
-  DestinationPeer: { refusal: unsupported("Cluster peerings") },
-  DestinationPort: { refusal: unsupported("Upstreams with named ports") },
-  LocalBindSocketMode: { refusal: unsupported("Upstreams behind Unix sockets") },
-  LocalBindSocketPath: { refusal: unsupported("Upstreams behind Unix sockets") },
-};
+export const laterUpstream: LaterFields = { DestinationPort: { refusal: unsupported("Upstreams with named ports") } };

@@ -22,6 +22,8 @@ export function sidecarOf(service: ServiceDefinition, portFor: (id: string) => n
   const { proxy = {} } = given;
   const host = String(proxy["LocalServiceAddress"] || "127.0.0.1");
   const servicePort = proxy["LocalServicePort"] || service.port || defaultPort(service.ports);
+  const hasOwnTarget = proxy["LocalServiceAddress"] || proxy["LocalServicePort"];
+  const socket = proxy["LocalServiceSocketPath"] || (hasOwnTarget ? undefined : service.socketPath);
   const usualChecks = [
     checkDefinition({ name: "Connect Sidecar Listening", tcp: formatAddress({ host, port }), interval: listeningInterval }),
     checkDefinition({ name: `Connect Sidecar Aliasing ${serviceId}`, aliasService: serviceId }),
@@ -36,14 +38,16 @@ export function sidecarOf(service: ServiceDefinition, portFor: (id: string) => n
     address: given.address || service.address,
     tags: given.tags.length > 0 ? given.tags : service.tags,
     meta: Object.keys(given.meta ?? {}).length > 0 ? given.meta : service.meta,
+    ...(service.locality && { locality: given.locality ?? service.locality }),
     token: given.token || service.token,
     checks: given.checks.length > 0 ? given.checks : usualChecks,
     proxy: {
       ...proxy,
       DestinationServiceName: proxy["DestinationServiceName"] || service.name,
       DestinationServiceID: proxy["DestinationServiceID"] || serviceId,
-      LocalServiceAddress: host,
-      ...(servicePort !== 0 && { LocalServicePort: servicePort }),
+      ...(socket
+        ? { LocalServiceSocketPath: socket }
+        : { LocalServiceAddress: host, ...(servicePort !== 0 && { LocalServicePort: servicePort }) }),
     },
   };
 }

@@ -19,13 +19,16 @@ import {
 import {
   decodeCheck,
   decodeInstance,
+  decodeLocality,
   decodeNode,
   decodeService,
   decodeServiceRecord,
   encodeCheckFields,
   encodeInstance,
+  encodeLocality,
   encodeNode,
   encodeService,
+  requireLocal,
   withoutIndexes,
 } from "./wire/records.ts";
 import { encodeMap, listOrNil, pointer, stringMapField, type Struct, structs, textList } from "./wire/values.ts";
@@ -40,14 +43,14 @@ export function catalogHandlers(served: HandlerContext, cluster: ClusterApi): re
     [
       "Catalog.Register",
       async (args, call) => {
-        await write(served, decodeRegister(args, served.store.now()), args, call);
+        await write(served, decodeRegister(requireLocal(args), served.store.now()), args, call);
         return {};
       },
     ],
     [
       "Catalog.Deregister",
       async (args, call) => {
-        await write(served, decodeDeregister(args, served.store.now()), args, call);
+        await write(served, decodeDeregister(requireLocal(args), served.store.now()), args, call);
         return {};
       },
     ],
@@ -208,6 +211,7 @@ function encodeRegister(command: RegisterCommand): Struct {
     Address: command.address,
     TaggedAddresses: encodeMap(command.taggedAddresses),
     NodeMeta: encodeMap(command.nodeMeta),
+    ...encodeLocality(command.locality),
     Service: service === undefined ? null : encodeService(service),
     Check: null,
     Checks: command.checks.length === 0 ? null : command.checks.map((check) => encodeCheckFields(check)),
@@ -230,8 +234,9 @@ export function decodeRegister(fields: Fields, now: LeaderTime): RegisterCommand
     datacenter: fields.text("Datacenter"),
     taggedAddresses: stringMapField(fields, "TaggedAddresses"),
     nodeMeta: stringMapField(fields, "NodeMeta"),
+    ...decodeLocality(fields),
     skipNodeUpdate: fields.flag("SkipNodeUpdate"),
-    service: service === undefined ? undefined : withoutIndexes(decodeService(service)),
+    service: service === undefined ? undefined : withoutIndexes(decodeService(requireLocal(service))),
     checks: checks.map(decodeRegisteredCheck),
     now,
   };
@@ -242,7 +247,7 @@ export function decodeRegister(fields: Fields, now: LeaderTime): RegisterCommand
  * without a type gets the type that its definition shows.
  */
 function decodeRegisteredCheck(fields: Fields): CheckFields & { readonly node?: string } {
-  const { node, serviceName: _name, serviceTags: _tags, ...check } = withoutIndexes(decodeCheck(fields));
+  const { node, serviceName: _name, serviceTags: _tags, ...check } = withoutIndexes(decodeCheck(requireLocal(fields)));
   const type = check.type === "" ? catalogCheckType(check.definition) : check.type;
   return { ...check, type, ...(node === "" ? {} : { node }) };
 }

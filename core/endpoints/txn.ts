@@ -19,6 +19,7 @@ import {
   encodeKv,
   encodeNode,
   encodeService,
+  requireLocal,
 } from "./wire/records.ts";
 import { listOrNil, pointer, type Struct, structs } from "./wire/values.ts";
 
@@ -106,17 +107,23 @@ function decodeOp(fields: Fields): TxnOp {
   }
   const node = pointer(fields, "Node");
   if (node !== undefined) {
-    const { createIndex: _, ...record } = decodeNode(node.fields("Node"));
+    const { createIndex: _, ...record } = decodeNode(requireLocal(node.fields("Node")));
     return { on: "node", verb: node.text("Verb") as TxnVerb, node: record };
   }
   const service = pointer(fields, "Service");
   if (service !== undefined) {
-    const { createIndex: _, ...record } = decodeService(service.fields("Service"));
+    const { createIndex: _, ...record } = decodeService(requireLocal(service.fields("Service")));
     return { on: "service", verb: service.text("Verb") as TxnVerb, node: service.text("Node"), service: record };
   }
   const check = pointer(fields, "Check");
   if (check !== undefined) {
-    const { createIndex: _c, node: owner, serviceName: _n, serviceTags: _t, ...record } = decodeCheck(check.fields("Check"));
+    const {
+      createIndex: _c,
+      node: owner,
+      serviceName: _n,
+      serviceTags: _t,
+      ...record
+    } = decodeCheck(requireLocal(check.fields("Check")));
     return { on: "check", verb: check.text("Verb") as TxnVerb, node: owner, check: record };
   }
   if (pointer(fields, "Session") !== undefined || pointer(fields, "Intention") !== undefined)

@@ -20,6 +20,8 @@ export function registrationBody(service: ServiceDefinition): ExactJson {
       "Ports",
       service.ports.map(({ name, port, isDefault }) => ({ Name: name, Port: port, ...set("Default", isDefault) })),
     ),
+    ...set("SocketPath", service.socketPath),
+    ...set("Locality", service.locality && { Region: service.locality.region, Zone: service.locality.zone }),
     ...set("Weights", service.weights && { Passing: service.weights.passing, Warning: service.weights.warning }),
     ...set("EnableTagOverride", service.enableTagOverride),
     // Consul's own command drops the token of a definition. If ACLs require a token, the agent then

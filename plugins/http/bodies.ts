@@ -4,15 +4,7 @@ import { formatDuration, parseDuration } from "../../core/go/duration.ts";
 import { setOwn } from "../../core/go/text.ts";
 import type { CheckFields, ServiceAddress, ServiceFields, Weights } from "../../core/catalog/model/records.ts";
 import { type JsonObject, type StringMap, withoutEmpty } from "../../core/types/json.ts";
-import {
-  laterCheck,
-  laterNode,
-  laterProxy,
-  laterRegistration,
-  laterService,
-  laterUpstream,
-  tenancy,
-} from "../../core/definitions/later-fields.ts";
+import { laterCheck, laterNode, laterRegistration, laterService, tenancy } from "../../core/definitions/later-fields.ts";
 import type { HttpRequest } from "./route.ts";
 import {
   any,
@@ -32,6 +24,8 @@ import {
   uint64,
 } from "../../core/go/json-decode.ts";
 import { JsonError, readJson } from "../../core/go/json.ts";
+import { proxyRecord } from "../../core/connect/proxy-shape.ts";
+import { localityField, localityType, proxyType } from "./registration/proxy.ts";
 import { HttpError } from "./reply.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 
@@ -81,43 +75,6 @@ function enterpriseHint(problem: string): string {
 
 const weights = struct("structs.Weights", { Passing: int, Warning: int });
 const serviceAddress = struct("structs.ServiceAddress", { Address: string, Port: int });
-const meshGateway = struct("structs.MeshGatewayConfig", { Mode: string });
-const upstream = custom(
-  struct(
-    "structs.Upstream",
-    {
-      DestinationType: string,
-      DestinationNamespace: string,
-      DestinationName: string,
-      Datacenter: string,
-      LocalBindAddress: string,
-      LocalBindPort: int,
-      Config: map(any),
-      MeshGateway: meshGateway,
-    },
-    laterUpstream,
-  ),
-);
-const expose = struct("structs.ExposeConfig", {
-  Checks: bool,
-  Paths: slice(custom(struct("structs.ExposePath", { ListenerPort: int, Path: string, LocalPathPort: int, Protocol: string }))),
-});
-const proxy = custom(
-  struct(
-    "structs.ConnectProxyConfig",
-    {
-      DestinationServiceName: string,
-      DestinationServiceID: string,
-      LocalServiceAddress: string,
-      LocalServicePort: int,
-      Config: map(any),
-      Upstreams: slice(upstream),
-      MeshGateway: meshGateway,
-      Expose: expose,
-    },
-    laterProxy,
-  ),
-);
 const connect = lenient(struct("structs.ServiceConnect", { Native: bool, SidecarService: any }));
 
 export const nodeService = struct(
@@ -134,7 +91,9 @@ export const nodeService = struct(
     Ports: slice(struct("structs.ServicePort", { Name: string, Port: int, Default: bool })),
     Weights: weights,
     EnableTagOverride: bool,
-    Proxy: proxy,
+    SocketPath: string,
+    Locality: localityType,
+    Proxy: proxyType,
     Connect: connect,
     CreateIndex: uint64,
     ModifyIndex: uint64,
@@ -226,6 +185,7 @@ export const txnNode = struct(
     Datacenter: string,
     TaggedAddresses: map(string),
     Meta: map(string),
+    Locality: localityType,
     CreateIndex: uint64,
     ModifyIndex: uint64,
   },
@@ -241,6 +201,7 @@ export const registerRequest = struct(
     Address: string,
     TaggedAddresses: map(string),
     NodeMeta: map(string),
+    Locality: localityType,
     Service: nodeService,
     Check: healthCheck,
     Checks: slice(healthCheck),
@@ -307,9 +268,11 @@ export function serviceFields(given: DecodedFields): ServiceFields {
     meta: stringMap(given["Meta"]),
     port: number(given["Port"]) || defaultPort(ports),
     ...(ports.length > 0 && { ports }),
+    ...(given["SocketPath"] ? { socketPath: textOf(given["SocketPath"]) } : {}),
+    ...localityField(given["Locality"]),
     weights: weightsOf(fields(given["Weights"])),
     enableTagOverride: flag(given["EnableTagOverride"]),
-    proxy: proxyObject(fields(given["Proxy"]), textOf(given["Kind"])),
+    proxy: proxyRecord(given["Proxy"]),
     connectNative: flag(fields(given["Connect"])?.["Native"]),
   };
 }
@@ -326,11 +289,6 @@ function serviceAddresses(given: DecodedFields): Readonly<Record<string, Service
   for (const [name, value] of Object.entries(given))
     setOwn(out, name, { address: textOf(fields(value)?.["Address"]), port: number(fields(value)?.["Port"]) });
   return out;
-}
-
-function proxyObject(given: DecodedFields | undefined, kind: string): JsonObject | undefined {
-  if (given === undefined || (kind === "" && Object.keys(given).length === 0)) return undefined;
-  return given as JsonObject;
 }
 
 /** Reads a check from the body of /v1/catalog/register or of a transaction. */

@@ -1,5 +1,5 @@
 /**
- * Writes records as JSON in the form of Consul 1.8: with its names and its order of fields. An
+ * Writes records as JSON in the form of Consul: with its names and its order of fields. An
  * empty field is left out, written as empty or written as null, as Consul does it. All functions
  * return compact JSON.
  */
@@ -11,6 +11,7 @@ import type {
   CheckRecord,
   Indexed,
   KvRecord,
+  Locality,
   NodeInfo,
   NodeRecord,
   ServiceAddress,
@@ -35,9 +36,8 @@ import {
   jsonValue,
   listParts,
 } from "../../core/go/json-write.ts";
+import { localityJson, proxyJson } from "./registration/proxy.ts";
 
-/** How an empty field is written. */
-type Emptiness = "omit" | "keep";
 /**
  * How an empty list is written: most replies have `[]`, and transactions and the UI have `null`.
  */
@@ -51,6 +51,8 @@ const weights = (value: Weights): string => `{"Passing":${value.passing},"Warnin
 const address = (value: ServiceAddress): string => `{"Address":${jsonString(value.address)},"Port":${value.port}}`;
 const addresses = (name: string, value: Readonly<Record<string, ServiceAddress>> | undefined): string =>
   value === undefined || Object.keys(value).length === 0 ? "" : `"${name}":${jsonMap(value, address)},`;
+const locality = (value: Locality | undefined): string => (value === undefined ? "" : `"Locality":${localityJson(value)},`);
+const socket = (path: string | undefined): string => (path === undefined ? "" : `"SocketPath":${jsonString(path)},`);
 const native = (value: boolean): string => (value ? '{"Native":true}' : "{}");
 
 export function kvJson(record: KvRecord, value: "value" | "no value" = "value"): string {
@@ -64,7 +66,7 @@ function nodeHead(record: Pick<NodeRecord, "id" | "node" | "address">): string {
 }
 
 export function nodeJson(record: NodeRecord): string {
-  return `${nodeHead(record)}"Datacenter":${jsonString(record.datacenter)},"TaggedAddresses":${mapOrNull(record.taggedAddresses)},"Meta":${mapOrNull(record.meta)},${indexes(record)}`;
+  return `${nodeHead(record)}"Datacenter":${jsonString(record.datacenter)},"TaggedAddresses":${mapOrNull(record.taggedAddresses)},"Meta":${mapOrNull(record.meta)},${locality(record.locality)}${indexes(record)}`;
 }
 
 /** Writes a service and its node in one object, for /v1/catalog/service. */
@@ -74,8 +76,9 @@ export function serviceNodeJson({ node, service }: ServiceInstance): string {
     `"NodeMeta":${mapOrNull(node.meta)},"ServiceKind":${jsonString(service.kind)},"ServiceID":${jsonString(service.id)},` +
     `"ServiceName":${jsonString(service.service)},"ServiceTags":${jsonStrings(service.tags)},"ServiceAddress":${jsonString(service.address)},` +
     `${addresses("ServiceTaggedAddresses", service.taggedAddresses)}"ServiceWeights":${weights(service.weights)},` +
-    `"ServiceMeta":${jsonStringMap(service.meta ?? {})},"ServicePort":${service.port},${portsJson("ServicePorts", service.ports)}"ServiceEnableTagOverride":${service.enableTagOverride},` +
-    `"ServiceProxy":${proxyJson(service.proxy)},"ServiceConnect":${native(service.connectNative)},${indexes(service)}`
+    `"ServiceMeta":${jsonStringMap(service.meta ?? {})},"ServicePort":${service.port},${portsJson("ServicePorts", service.ports)}` +
+    `"ServiceSocketPath":${jsonString(service.socketPath ?? "")},"ServiceEnableTagOverride":${service.enableTagOverride},` +
+    `"ServiceProxy":${proxyJson(service.proxy)},"ServiceConnect":${native(service.connectNative)},"ServiceLocality":${localityJson(service.locality)},${indexes(service)}`
   );
 }
 
@@ -84,8 +87,9 @@ export function nodeServiceJson(record: ServiceRecord, empty: EmptyLists = "empt
   return (
     `{${kind}"ID":${jsonString(record.id)},"Service":${jsonString(record.service)},"Tags":${listOr(record.tags, empty)},` +
     `"Address":${jsonString(record.address)},${addresses("TaggedAddresses", record.taggedAddresses)}"Meta":${mapOrNull(record.meta)},` +
-    `"Port":${record.port},${portsJson("Ports", record.ports)}"Weights":${weights(record.weights)},"EnableTagOverride":${record.enableTagOverride},` +
-    `"Proxy":${proxyJson(record.proxy)},"Connect":${native(record.connectNative)},${indexes(record)}`
+    `${record.port === 0 ? "" : `"Port":${record.port},`}${portsJson("Ports", record.ports)}${socket(record.socketPath)}` +
+    `"Weights":${weights(record.weights)},"EnableTagOverride":${record.enableTagOverride},${locality(record.locality)}` +
+    `"Proxy":${proxyJson(record.proxy)},"Connect":${native(record.connectNative)},"PeerName":"",${indexes(record)}`
   );
 }
 
@@ -100,13 +104,9 @@ export function checkJson(record: CheckRecord, empty: EmptyLists = "empty"): str
   return `${checkHead(record, record.node, record.serviceName, listOr(record.serviceTags, empty))}${checkKind(record)}"Definition":${definitionJson(record.definition)},${indexes(record)}`;
 }
 
-/**
- * Writes the type, and the fields that versions after 1.8 show. Those are left out if they are
- * empty, so that a check without them looks as it did in 1.8.
- */
-export function checkKind({ type, interval, timeout, exposedPort }: CheckFields): string {
-  const runs = `${interval === undefined ? "" : `"Interval":${jsonString(interval)},`}${timeout === undefined ? "" : `"Timeout":${jsonString(timeout)},`}`;
-  return `"Type":${jsonString(type)},${runs}${exposedPort === undefined ? "" : `"ExposedPort":${exposedPort},`}`;
+/** Writes the type of a check, and how it is run. */
+export function checkKind({ type, interval = "", timeout = "", exposedPort = 0 }: CheckFields): string {
+  return `"Type":${jsonString(type)},"Interval":${jsonString(interval)},"Timeout":${jsonString(timeout)},"ExposedPort":${exposedPort},`;
 }
 
 export function checkHead(check: CheckFields, node: string, serviceName: string, serviceTags: string): string {
@@ -198,18 +198,17 @@ export function memberJson(member: Member): string {
   );
 }
 
-/**
- * Writes a service as its own agent shows it. The field for `contentHash` is left out if it is "".
- */
-export function agentServiceJson(service: ServiceFields, contentHash: string): string {
+/** Writes a service as its own agent shows it. `datacenter` and `contentHash` are left out if "". */
+export function agentServiceJson(service: ServiceFields, { datacenter = "", contentHash = "" } = {}): string {
+  const where = `${datacenter && `,"Datacenter":${jsonString(datacenter)}`}${service.locality ? `,"Locality":${localityJson(service.locality)}` : ""}`;
   const kind = service.kind === "" ? "" : `"Kind":${jsonString(service.kind)},`;
   const hash = contentHash === "" ? "" : `,"ContentHash":${jsonString(contentHash)}`;
-  const proxy = service.kind === "" || service.proxy === undefined ? "" : `,"Proxy":${proxyJson(service.proxy, "omit")}`;
+  const proxy = service.kind === "" ? "" : `,"Proxy":${proxyJson(service.proxy, "agent")}`;
   const connect = service.connectNative ? ',"Connect":{"Native":true}' : "";
   return (
     `{${kind}"ID":${jsonString(service.id)},"Service":${jsonString(service.service)},"Tags":${jsonStrings(service.tags)},` +
     `"Meta":${jsonStringMap(service.meta ?? {})},"Port":${service.port},${portsJson("Ports", service.ports)}"Address":${jsonString(service.address)},` +
-    `${addresses("TaggedAddresses", service.taggedAddresses)}"Weights":${weights(service.weights)},"EnableTagOverride":${service.enableTagOverride}${hash}${proxy}${connect}}`
+    `${socket(service.socketPath)}${addresses("TaggedAddresses", service.taggedAddresses)}"Weights":${weights(service.weights)},"EnableTagOverride":${service.enableTagOverride}${hash}${proxy}${connect}${where}}`
   );
 }
 
@@ -241,98 +240,11 @@ const definitionOrder: readonly string[] = [
   "OSService",
   "SessionName",
 ];
-const proxyOrder: readonly string[] = [
-  "DestinationServiceName",
-  "DestinationServiceID",
-  "LocalServiceAddress",
-  "LocalServicePort",
-  "Config",
-  "Upstreams",
-  "MeshGateway",
-  "Expose",
-];
-const upstreamOrder: readonly string[] = [
-  "DestinationType",
-  "DestinationNamespace",
-  "DestinationName",
-  "Datacenter",
-  "LocalBindAddress",
-  "LocalBindPort",
-  "Config",
-  "MeshGateway",
-];
-const exposeOrder: readonly string[] = ["Checks", "Paths"];
-const exposePathOrder: readonly string[] = ["ListenerPort", "Path", "LocalPathPort", "Protocol", "ParsedFromCheck"];
 
 function definitionJson(definition: JsonObject): string {
-  for (const _ in definition) return orderedJson(definition, definitionOrder);
-  return "{}";
-}
-
-const noProxy = '{"MeshGateway":{},"Expose":{}}';
-
-/**
- * Always writes `MeshGateway` and `Expose`. Agents leave out the empty fields of upstreams when
- * they show their own services.
- */
-function proxyJson(proxy: JsonObject | undefined, emptyUpstreamFields: Emptiness = "keep"): string {
-  if (proxy === undefined) return noProxy;
-  return orderedJson(
-    { ...proxy, MeshGateway: proxy["MeshGateway"] ?? {}, Expose: proxy["Expose"] ?? {} },
-    proxyOrder,
-    (name, value) => {
-      if (name === "MeshGateway") return ["keep", orderedJson(value as JsonObject, ["Mode"])];
-      if (name === "Expose") return ["keep", exposeJson(value as JsonObject)];
-      if (name === "Upstreams" && Array.isArray(value)) {
-        return ["omit", jsonArray(value as readonly JsonObject[], (upstream) => upstreamJson(upstream, emptyUpstreamFields))];
-      }
-      return ["omit", jsonValue(value)];
-    },
-  );
-}
-
-const emptyUpstream: JsonObject = { DestinationType: "", DestinationName: "", Datacenter: "", LocalBindPort: 0, Config: null };
-
-function upstreamJson(upstream: JsonObject, emptyFields: Emptiness): string {
-  return orderedJson(
-    { ...emptyUpstream, ...upstream, MeshGateway: upstream["MeshGateway"] ?? {} },
-    upstreamOrder,
-    (name, value) => {
-      if (name === "MeshGateway") return ["keep", orderedJson(value as JsonObject, ["Mode"])];
-      return [Object.hasOwn(emptyUpstream, name) ? emptyFields : "omit", jsonValue(value)];
-    },
-  );
-}
-
-function exposeJson(expose: JsonObject): string {
-  return orderedJson(expose, exposeOrder, (name, value) => [
-    "omit",
-    name === "Paths" && Array.isArray(value) ? jsonArray(value as readonly JsonObject[], exposePathJson) : jsonValue(value),
-  ]);
-}
-
-function exposePathJson(path: JsonObject): string {
-  return orderedJson({ ParsedFromCheck: false, ...path }, exposePathOrder, (name, value) => [
-    name === "ParsedFromCheck" ? "keep" : "omit",
-    jsonValue(value),
-  ]);
-}
-
-/**
- * Writes the fields of an object in the given order. `write` decides which empty fields are kept.
- */
-function orderedJson(
-  object: JsonObject,
-  order: readonly string[],
-  write: (name: string, value: Json) => readonly [Emptiness, string] = (_name, value) => ["omit", jsonValue(value)],
-): string {
-  let out = "";
-  for (const name of order) {
-    const value = object[name];
-    if (value === undefined) continue;
-    const [empty, written] = write(name, value);
-    if (empty === "omit" && isEmpty(value)) continue;
-    out += `${out === "" ? "" : ","}"${name}":${written}`;
+  for (const _ in definition) {
+    const given = definitionOrder.filter((name) => !isEmpty(definition[name] ?? null));
+    return `{${given.map((name) => `"${name}":${jsonValue(definition[name] as Json)}`).join(",")}}`;
   }
-  return `{${out}}`;
+  return "{}";
 }

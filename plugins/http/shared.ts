@@ -162,7 +162,7 @@ export function* joined(pieces: readonly Bytes[]): Generator<undefined, Bytes, u
 }
 
 export function metaHeaders(meta: ReadMeta): string[] {
-  return ["X-Consul-Index", String(meta.index), ...leaderHeaders(meta)];
+  return ["X-Consul-Index", String(meta.index), "X-Consul-Query-Backend", "blocking-query", ...leaderHeaders(meta)];
 }
 
 export function leaderHeaders(meta: ReadMeta): string[] {

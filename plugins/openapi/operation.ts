@@ -114,6 +114,7 @@ export const filtered = header(
 );
 export const leaderHeaders = all(
   header("X-Consul-Knownleader", boolean, "Whether the server that answered knows a leader."),
+  header("X-Consul-Query-Backend", string, "Always `blocking-query`."),
   header("X-Consul-Lastcontact", uint64, "The milliseconds since that server last heard from the leader."),
 );
 export const effective = header(

@@ -30,17 +30,21 @@ export const nodeHead: Fields = {
   TaggedAddresses: [orNull(stringMap), "Further addresses, such as `lan` and `wan`."],
 };
 
+export const locality = named("Locality", "Where a node or an instance runs.", object(each("Region Zone", string)));
+
 export const node = named(
   "Node",
   "A machine in the catalog.",
-  object({ ...nodeHead, Datacenter: string, Meta: orNull(stringMap), ...indexes }),
+  object({ ...nodeHead, Datacenter: string, Meta: orNull(stringMap), "Locality?": locality, ...indexes }),
 );
 
 const meshGateway = object({ "Mode?": string });
 
 const upstream = object({
   ...each("DestinationType? DestinationNamespace? DestinationName? Datacenter? LocalBindAddress?", string),
+  ...each("DestinationPartition? DestinationPeer? LocalBindSocketPath? LocalBindSocketMode?", string),
   "LocalBindPort?": integer,
+  "CentrallyConfigured?": boolean,
   "Config?": orNull(freeForm),
   MeshGateway: meshGateway,
 });
@@ -61,6 +65,15 @@ export const proxy = named(
     "Upstreams?": list(upstream),
     MeshGateway: meshGateway,
     Expose: object({ "Checks?": boolean, "Paths?": list(exposedPath) }),
+    ...each("LocalServiceSocketPath? Mode? MutualTLSMode?", string),
+    "TransparentProxy?": object({ "OutboundListenerPort?": integer, "DialedDirectly?": boolean }),
+    "AccessLogs?": object({
+      ...each("Enabled? DisableListenerLogs?", boolean),
+      ...each("Type? Path? JSONFormat? TextFormat?", string),
+    }),
+    "EnvoyExtensions?": list(
+      object({ ...each("Name ConsulVersion EnvoyVersion", string), Required: boolean, Arguments: orNull(freeForm) }),
+    ),
   }),
 );
 
@@ -85,13 +98,21 @@ export const serviceHead: Fields = {
   Address: [string, "If it is empty, use the address of the node."],
   "TaggedAddresses?": addresses,
   Meta: orNull(stringMap),
-  Port: integer,
+  "Port?": integer,
   "Ports?": ports,
+  "SocketPath?": [string, "The Unix socket of the service, instead of an address and a port."],
+  "Locality?": locality,
   Weights: weights,
   EnableTagOverride: boolean,
 };
 
-export const serviceFields: Fields = { ...serviceHead, Proxy: proxy, Connect: connect, ...indexes };
+export const serviceFields: Fields = {
+  ...serviceHead,
+  Proxy: proxy,
+  Connect: connect,
+  "PeerName?": [string, "Always empty."],
+  ...indexes,
+};
 export const service = named("Service", "An instance of a service in the catalog.", object(serviceFields));
 
 const definition = object({

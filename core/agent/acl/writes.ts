@@ -113,7 +113,8 @@ export class AclWrites {
 
 /** Names each field, because a generic copy would dominate the cost of ACL enforcement. */
 function withOwnPrecondition(command: RegisterCommand): Required<RegisterCommand> & Command {
-  const { kind, node, id, address, datacenter, taggedAddresses, nodeMeta, skipNodeUpdate, service, checks, now } = command;
+  const { kind, node, id, address, datacenter, taggedAddresses, nodeMeta, locality, skipNodeUpdate, service, checks, now } =
+    command;
   return {
     kind,
     node,
@@ -122,6 +123,7 @@ function withOwnPrecondition(command: RegisterCommand): Required<RegisterCommand
     datacenter,
     taggedAddresses,
     nodeMeta,
+    locality,
     skipNodeUpdate,
     service,
     checks,

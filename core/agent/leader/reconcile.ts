@@ -277,6 +277,7 @@ export class Reconciliation {
       datacenter: config.datacenter,
       taggedAddresses: before?.taggedAddresses,
       nodeMeta: before?.meta,
+      ...(before?.locality && { locality: before.locality }),
       skipNodeUpdate: before === undefined,
       service,
       checks: [check],
@@ -317,6 +318,7 @@ function consulService(member: Member): ServiceFields | undefined {
     meta: {
       non_voter: String(hasReplicaTag(member)),
       raft_version: member.tags["raft_vsn"] ?? "",
+      read_replica: String(hasReplicaTag(member)),
       serf_protocol_current: String(member.protocolCur),
       serf_protocol_max: String(member.protocolMax),
       serf_protocol_min: String(member.protocolMin),

@@ -22,7 +22,7 @@ import type { ClusterApi } from "../../api/cluster.ts";
 import type { StoreApi } from "../../api/store.ts";
 import { maintenanceIdOf } from "../../catalog/model/check-ids.ts";
 import type { Command } from "../../catalog/model/commands.ts";
-import type { CheckRecord, NodeRecord, ServiceFields, ServiceRecord } from "../../catalog/model/records.ts";
+import type { CheckRecord, Locality, NodeRecord, ServiceFields, ServiceRecord } from "../../catalog/model/records.ts";
 import type { StringMap } from "../../types/json.ts";
 import { type LocalCheck, type LocalService, tokenOf } from "../../api/local.ts";
 import { runNext } from "../../ports/clock.ts";
@@ -51,6 +51,7 @@ interface NodeInfo {
   readonly datacenter: string;
   readonly taggedAddresses: StringMap;
   readonly meta: StringMap;
+  readonly locality?: Locality;
 }
 
 export interface AntiEntropyOptions {
@@ -81,6 +82,8 @@ export class AntiEntropy {
   readonly #options: AntiEntropyOptions;
   readonly #state: LocalState;
   #nodeInSync = false;
+  /** The services that the present servers have accepted, as they were sent. */
+  #accepted = new WeakSet<ServiceFields>();
   /** True if the catalog had another ID or address under this name at the last comparison. */
   #isNodeOfOther = false;
   #running = false;
@@ -107,6 +110,7 @@ export class AntiEntropy {
   syncFull(): void {
     if (this.#stopped) return;
     this.#nodeInSync = false;
+    this.#accepted = new WeakSet();
     const { random } = this.#options;
     const stagger = newsStagger * (this.#scale() - 1);
     if (stagger === 0) this.#want(true);
@@ -205,7 +209,7 @@ export class AntiEntropy {
   async #compare(): Promise<void> {
     const remote = await this.#remote();
     if (this.#pauses > 0 || this.#stopped) throw interrupted;
-    this.#nodeInSync = remote.node !== undefined && sameNode(remote.node, this.#options.node());
+    this.#nodeInSync = remote.node !== undefined && sameNode(remote.node, this.#options.node(), this.#nodeInSync);
     const { id, address } = this.#options.node();
     this.#isNodeOfOther =
       remote.node !== undefined && remote.node.id !== "" && (remote.node.id !== id || remote.node.address !== address);
@@ -217,7 +221,8 @@ export class AntiEntropy {
       const theirs = remoteServices.get(id);
       if (theirs !== undefined && service.enableTagOverride && !sameData(theirs.tags, service.tags))
         this.#state.adoptTags(id, theirs.tags);
-      this.#state.markService(id, theirs !== undefined && sameService(theirs, this.#state.services.get(id)?.service ?? service));
+      const ours = this.#state.services.get(id)?.service ?? service;
+      this.#state.markService(id, theirs !== undefined && sameService(theirs, ours, this.#accepted.has(ours)));
     }
     for (const id of remoteServices.keys())
       if (id !== "consul" && !this.#state.services.has(id)) removedServices.set(id, removedServices.get(id));
@@ -327,6 +332,7 @@ export class AntiEntropy {
     const token = this.#tokenOf(entry);
     const checks = this.#state.checksOf(id).filter((check) => !check.inSync && this.#tokenOf(check) === token);
     const denial = await this.#register(service, checks, token);
+    if (denial === undefined) this.#accepted.add(service);
     // The service may have changed meanwhile. Then it is still out of sync.
     if (this.#state.services.get(id)?.service === service) this.#state.markService(id, true);
     for (const sent of checks)
@@ -428,18 +434,36 @@ function scale(nodes: number): number {
   return factor;
 }
 
-function sameNode(theirs: NodeRecord, ours: NodeInfo): boolean {
+function sameNode(theirs: NodeRecord, ours: NodeInfo, wasAccepted: boolean): boolean {
   return (
     theirs.id === ours.id &&
     theirs.address === ours.address &&
+    (wasAccepted ? isPartOf : sameData)(theirs.locality, ours.locality) &&
     sameData(theirs.taggedAddresses ?? {}, ours.taggedAddresses) &&
     sameData(theirs.meta ?? {}, ours.meta)
   );
 }
 
-function sameService(theirs: ServiceRecord, ours: ServiceFields): boolean {
+/**
+ * Servers of an earlier Consul drop the fields that they do not know. Once they have accepted the
+ * service, it would be useless to send it again for those.
+ */
+function sameService(theirs: ServiceRecord, ours: ServiceFields, wasAccepted: boolean): boolean {
   const { node: _node, createIndex: _create, modifyIndex: _modify, ...fields } = theirs;
-  return sameData(fields, ours);
+  const split = ({ ports, socketPath, locality, proxy, taggedAddresses = {}, ...known }: ServiceFields) => {
+    // Consul's servers add a virtual IP under such a name.
+    const addresses = Object.entries(taggedAddresses).filter(([name]) => !name.startsWith("consul-virtual"));
+    return { known: [known, Object.fromEntries(addresses)], later: { ports, socketPath, locality, proxy } };
+  };
+  const [left, right] = [split(fields), split(ours)];
+  return sameData(left.known, right.known) && (wasAccepted ? isPartOf : sameData)(left.later, right.later);
+}
+
+/** True if `part` is `whole` with some fields left out, at any depth. */
+function isPartOf(part: unknown, whole: unknown): boolean {
+  if (typeof part !== "object" || part === null) return part === undefined || part === whole;
+  if (Array.isArray(part) && part.length !== Object(whole).length) return false;
+  return Object.entries(part).every(([name, value]) => isPartOf(value, Object(whole)[name]));
 }
 
 function sameCheck(theirs: CheckRecord, ours: LocalCheck, outputMayDiffer: boolean): boolean {

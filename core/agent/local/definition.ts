@@ -23,6 +23,8 @@ export function serviceFields(definition: ServiceDefinition): ServiceFields {
     meta: definition.meta,
     port: definition.port || defaultPort(definition.ports),
     ...(definition.ports.length > 0 && { ports: definition.ports }),
+    ...(definition.socketPath && { socketPath: definition.socketPath }),
+    ...(definition.locality && { locality: definition.locality }),
     weights: definition.weights ?? { passing: 1, warning: 1 },
     enableTagOverride: definition.enableTagOverride,
     proxy: withUpstreamTypes(definition.proxy),

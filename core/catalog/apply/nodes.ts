@@ -60,8 +60,8 @@ export function register(tables: Tables, index: LogIndex, command: RegisterComma
 }
 
 /** The node as a registration describes it. */
-export function nodeOf({ id, node, address, datacenter, taggedAddresses, nodeMeta }: RegisterCommand): NodeFields {
-  return { id, node, address, datacenter, taggedAddresses, meta: nodeMeta };
+export function nodeOf({ id, node, address, datacenter, taggedAddresses, nodeMeta, locality }: RegisterCommand): NodeFields {
+  return { id, node, address, datacenter, taggedAddresses, meta: nodeMeta, ...(locality && { locality }) };
 }
 
 export function deregister(tables: Tables, index: LogIndex, command: DeregisterCommand): void {

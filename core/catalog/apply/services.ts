@@ -35,6 +35,9 @@ export function putService(tables: Tables, index: LogIndex, node: string, fields
     enableTagOverride: fields.enableTagOverride,
     proxy: fields.proxy,
     connectNative: fields.connectNative,
+    // Few services have these, and an absent field takes no memory.
+    ...(fields.socketPath && { socketPath: fields.socketPath }),
+    ...(fields.locality && { locality: fields.locality }),
     createIndex: before?.createIndex ?? index,
     modifyIndex: index,
   };

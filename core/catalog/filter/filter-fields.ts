@@ -1,4 +1,5 @@
 /** The selectors that filter expressions can use for each kind of result, under Consul's names. */
+import { type FieldShape, proxyShape, type Shape } from "../../connect/proxy-shape.ts";
 import { type Intention, precedenceOf } from "../../connect/intentions.ts";
 import type {
   CheckRecord,
@@ -76,41 +77,23 @@ const weightFields: FieldTable<Weights> = {
 };
 const connectFields: FieldTable<ServiceFields> = { Native: flag((service) => service.connectNative) };
 
-/** Consul's Proxy object is stored as JSON. A field that is missing there counts as zero. */
-const jsonText = (key: string): Field<JsonObject> => text((object) => (typeof object[key] === "string" ? object[key] : ""));
-const jsonInteger = (key: string): Field<JsonObject> => integer((object) => (typeof object[key] === "number" ? object[key] : 0));
-const jsonFlag = (key: string): Field<JsonObject> => flag((object) => object[key] === true);
-const jsonRecord = (key: string, fields: FieldTable<JsonObject>): Field<JsonObject> =>
-  record((object) => (isObject(object[key]) ? object[key] : {}), fields);
-const jsonRecords = (key: string, fields: FieldTable<JsonObject>): Field<JsonObject> =>
-  records((object) => (Array.isArray(object[key]) ? object[key].filter(isObject) : []), fields);
+/** For a record that is stored as JSON. A field that is missing there counts as zero. */
+function shapeFields(shape: Shape): FieldTable<JsonObject> {
+  const selectable = Object.entries(shape).filter(([, inner]) => inner !== "free");
+  return Object.fromEntries(selectable.map(([key, inner]) => [key, shapeField(key, inner)]));
+}
 
-const gatewayFields: FieldTable<JsonObject> = { Mode: jsonText("Mode") };
-const upstreamFields: FieldTable<JsonObject> = {
-  DestinationType: jsonText("DestinationType"),
-  DestinationNamespace: jsonText("DestinationNamespace"),
-  DestinationName: jsonText("DestinationName"),
-  Datacenter: jsonText("Datacenter"),
-  LocalBindAddress: jsonText("LocalBindAddress"),
-  LocalBindPort: jsonInteger("LocalBindPort"),
-  MeshGateway: jsonRecord("MeshGateway", gatewayFields),
-};
-const exposedPathFields: FieldTable<JsonObject> = {
-  ListenerPort: jsonInteger("ListenerPort"),
-  LocalPathPort: jsonInteger("LocalPathPort"),
-  Path: jsonText("Path"),
-  Protocol: jsonText("Protocol"),
-  ParsedFromCheck: jsonFlag("ParsedFromCheck"),
-};
-const proxyFields: FieldTable<JsonObject> = {
-  DestinationServiceName: jsonText("DestinationServiceName"),
-  DestinationServiceID: jsonText("DestinationServiceID"),
-  LocalServiceAddress: jsonText("LocalServiceAddress"),
-  LocalServicePort: jsonInteger("LocalServicePort"),
-  MeshGateway: jsonRecord("MeshGateway", gatewayFields),
-  Expose: jsonRecord("Expose", { Checks: jsonFlag("Checks"), Paths: jsonRecords("Paths", exposedPathFields) }),
-  Upstreams: jsonRecords("Upstreams", upstreamFields),
-};
+function shapeField(key: string, shape: FieldShape): Field<JsonObject> {
+  if (Array.isArray(shape))
+    return records((object) => (Array.isArray(object[key]) ? object[key].filter(isObject) : []), shapeFields(shape[0]));
+  if (typeof shape !== "string") return record((object) => (isObject(object[key]) ? object[key] : {}), shapeFields(shape));
+  if (shape === "text") return text((object) => (typeof object[key] === "string" ? object[key] : ""));
+  return shape === "flag" ? flag((object) => object[key] === true) : integer((object) => Number(object[key] ?? 0));
+}
+
+const proxyFields = shapeFields(proxyShape);
+/** All rows are local ones. */
+const peerName = text(() => "");
 
 /** For catalog/nodes, and for `Node` of a checked instance. */
 export const nodeFields: FieldTable<NodeRecord> = {
@@ -120,6 +103,7 @@ export const nodeFields: FieldTable<NodeRecord> = {
   Datacenter: text((node) => node.datacenter),
   TaggedAddresses: textMap((node) => node.taggedAddresses),
   Meta: textMap((node) => node.meta),
+  PeerName: peerName,
 };
 
 /**
@@ -136,6 +120,8 @@ export const serviceFields: FieldTable<ServiceFields> = {
   Meta: textMap((service) => service.meta),
   Port: integer((service) => service.port),
   Ports: records((service) => service.ports ?? [], portFields),
+  SocketPath: text((service) => service.socketPath ?? ""),
+  PeerName: peerName,
   Weights: record((service) => service.weights, weightFields),
   EnableTagOverride: flag((service) => service.enableTagOverride),
   Proxy: record((service) => service.proxy ?? {}, proxyFields),
@@ -160,6 +146,7 @@ export const checkFields: FieldTable<Omit<CheckRecord, "createIndex" | "modifyIn
   Interval: text((check) => check.interval ?? ""),
   Timeout: text((check) => check.timeout ?? ""),
   ExposedPort: integer((check) => check.exposedPort ?? 0),
+  PeerName: peerName,
 };
 
 /** For catalog/service and catalog/connect. */
@@ -180,6 +167,8 @@ export const instanceFields: FieldTable<ServiceInstance> = {
   ServiceMeta: textMap((instance) => instance.service.meta),
   ServicePort: integer((instance) => instance.service.port),
   ServicePorts: records((instance) => instance.service.ports ?? [], portFields),
+  ServiceSocketPath: text((instance) => instance.service.socketPath ?? ""),
+  PeerName: peerName,
   ServiceEnableTagOverride: flag((instance) => instance.service.enableTagOverride),
   ServiceProxy: record((instance) => instance.service.proxy ?? {}, proxyFields),
   ServiceConnect: record((instance) => instance.service, connectFields),
@@ -199,6 +188,7 @@ export const nodeInfoFields: FieldTable<NodeInfo> = {
   Address: text((info) => info.node.address),
   TaggedAddresses: textMap((info) => info.node.taggedAddresses),
   Meta: textMap((info) => info.node.meta),
+  PeerName: peerName,
   Services: records((info) => info.services, serviceFields),
   Checks: records((info) => info.checks, checkFields),
 };

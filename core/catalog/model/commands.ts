@@ -16,6 +16,7 @@ import type {
   CheckFields,
   KvRecord,
   LeaderTime,
+  Locality,
   NodeRecord,
   ServiceFields,
   ServiceRecord,
@@ -113,6 +114,7 @@ export interface RegisterCommand {
   readonly datacenter: string;
   readonly taggedAddresses: StringMap | undefined;
   readonly nodeMeta: StringMap | undefined;
+  readonly locality?: Locality | undefined;
   /** Leaves an existing node's address, tagged addresses and meta as they are. */
   readonly skipNodeUpdate: boolean;
   readonly service: ServiceFields | undefined;

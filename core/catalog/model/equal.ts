@@ -14,7 +14,8 @@ export function sameNode(left: NodeFields, right: NodeFields): boolean {
     left.address === right.address &&
     left.datacenter === right.datacenter &&
     sameData(left.taggedAddresses, right.taggedAddresses) &&
-    sameData(left.meta, right.meta)
+    sameData(left.meta, right.meta) &&
+    sameData(left.locality, right.locality)
   );
 }
 
@@ -33,6 +34,8 @@ export function sameService(left: ServiceFields, right: ServiceFields): boolean 
     sameData(left.meta, right.meta) &&
     sameData(left.taggedAddresses, right.taggedAddresses) &&
     sameData(left.ports, right.ports) &&
+    left.socketPath === right.socketPath &&
+    sameData(left.locality, right.locality) &&
     sameData(left.proxy, right.proxy)
   );
 }

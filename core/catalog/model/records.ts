@@ -20,6 +20,13 @@ export interface NodeRecord extends Indexed {
   readonly datacenter: string;
   readonly taggedAddresses: StringMap | undefined;
   readonly meta: StringMap | undefined;
+  readonly locality?: Locality | undefined;
+}
+
+/** Where a node or a service runs. It is stored and returned; only Envoy routes by it. */
+export interface Locality {
+  readonly region: string;
+  readonly zone: string;
 }
 
 export interface ServiceAddress {
@@ -54,6 +61,9 @@ export interface ServiceFields {
   readonly port: number;
   /** Set if the service has ports with names. */
   readonly ports?: readonly ServicePort[] | undefined;
+  /** Set if the service listens on a Unix socket. */
+  readonly socketPath?: string | undefined;
+  readonly locality?: Locality | undefined;
   readonly weights: Weights;
   readonly enableTagOverride: boolean;
   /**

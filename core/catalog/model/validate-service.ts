@@ -29,7 +29,7 @@ function connectProxyFaults(service: ServiceFields): string[] {
   if (typeof destination !== "string" || destination.trim() === "") {
     faults.push("Proxy.DestinationServiceName must be non-empty for Connect proxy services");
   }
-  if (service.port === 0) faults.push("Port must be set for a Connect proxy");
+  if (service.port === 0 && !service.socketPath) faults.push("Port must be set for a Connect proxy");
   if (service.connectNative) faults.push("A Proxy cannot also be Connect Native, only typical services");
   return faults;
 }

@@ -63,6 +63,7 @@ const oneOf =
 
 const texts = listOf(text);
 const textMap = optional(mapOf(text));
+const locality = optional(shaped({ region: text, zone: text }));
 
 const service: Shape = {
   node: text,
@@ -75,6 +76,8 @@ const service: Shape = {
   meta: textMap,
   port: number,
   ports: optional(listOf(shaped({ name: text, port: number, isDefault: flag }))),
+  socketPath: optional(text),
+  locality,
   weights: shaped({ passing: number, warning: number }),
   enableTagOverride: flag,
   proxy: optional(object),
@@ -196,6 +199,7 @@ const objects: Readonly<Record<string, Shape>> = {
     datacenter: text,
     taggedAddresses: textMap,
     meta: textMap,
+    locality,
     ...indexed,
   },
   services: { ...service, ...indexed },

@@ -4,6 +4,7 @@
  * `ignored` are keys that have no effect, most of them of later releases: a value gets a
  * warning.
  */
+import { type FieldShape, proxyShape, snakeCase } from "../../connect/proxy-shape.ts";
 
 export type DefinitionKeyType =
   | "string"
@@ -83,45 +84,25 @@ export const serviceKeys: readonly DefinitionKeyRow[] = [
   { key: "weights.passing", type: "int" },
   { key: "weights.warning", type: "int" },
   { key: "enable_tag_override", type: "bool" },
-  { key: "proxy.destination_service_name", type: "string" },
-  { key: "proxy.destination_service_id", type: "string" },
-  { key: "proxy.local_service_address", type: "string" },
-  { key: "proxy.local_service_port", type: "int" },
-  { key: "proxy.config", type: "object" },
-  { key: "proxy.upstreams[].destination_type", type: "string" },
-  { key: "proxy.upstreams[].destination_namespace", type: "string" },
-  { key: "proxy.upstreams[].destination_name", type: "string" },
-  { key: "proxy.upstreams[].datacenter", type: "string" },
-  { key: "proxy.upstreams[].local_bind_address", type: "string" },
-  { key: "proxy.upstreams[].local_bind_port", type: "int" },
-  { key: "proxy.upstreams[].config", type: "object" },
-  { key: "proxy.upstreams[].mesh_gateway.mode", type: "string" },
-  { key: "proxy.mesh_gateway.mode", type: "string" },
-  { key: "proxy.expose.checks", type: "bool" },
+  ...keysOf("proxy", proxyShape),
   { key: "proxy.expose.port", type: "int", ignored: true },
-  { key: "proxy.expose.paths[].path", type: "string" },
-  { key: "proxy.expose.paths[].local_path_port", type: "int" },
-  { key: "proxy.expose.paths[].listener_port", type: "int" },
-  { key: "proxy.expose.paths[].protocol", type: "string" },
   { key: "connect.native", type: "bool" },
   { key: "connect.sidecar_service", type: "service" },
-  { key: "locality.region", type: "string", ignored: true },
-  { key: "locality.zone", type: "string", ignored: true },
+  { key: "locality.region", type: "string" },
+  { key: "locality.zone", type: "string" },
   { key: "namespace", type: "string", ignored: true },
   { key: "partition", type: "string", ignored: true },
   { key: "ports[].name", type: "string" },
   { key: "ports[].port", type: "int" },
   { key: "ports[].default", type: "bool" },
-  { key: "socket_path", type: "string", ignored: true },
-  { key: "proxy.access_logs", type: "object", ignored: true },
-  { key: "proxy.envoy_extensions", type: "objects", ignored: true },
-  { key: "proxy.local_service_socket_path", type: "string", ignored: true },
-  { key: "proxy.mode", type: "string", ignored: true },
-  { key: "proxy.mutual_tls_mode", type: "string", ignored: true },
-  { key: "proxy.transparent_proxy.dialed_directly", type: "bool", ignored: true },
-  { key: "proxy.transparent_proxy.outbound_listener_port", type: "int", ignored: true },
-  { key: "proxy.upstreams[].destination_partition", type: "string", ignored: true },
-  { key: "proxy.upstreams[].destination_peer", type: "string", ignored: true },
-  { key: "proxy.upstreams[].local_bind_socket_mode", type: "string", ignored: true },
-  { key: "proxy.upstreams[].local_bind_socket_path", type: "string", ignored: true },
+  { key: "socket_path", type: "string" },
 ];
+
+function keysOf(key: string, shape: FieldShape): DefinitionKeyRow[] {
+  if (typeof shape === "string")
+    return [{ key, type: ({ text: "string", integer: "int", flag: "bool", free: "object" } as const)[shape] }];
+  if (Array.isArray(shape)) return keysOf(`${key}[]`, shape[0]);
+  // Only agents set these two.
+  const settable = Object.entries(shape).filter(([name]) => name !== "ParsedFromCheck" && name !== "CentrallyConfigured");
+  return settable.flatMap(([name, inner]) => keysOf(`${key}.${snakeCase(name)}`, inner));
+}

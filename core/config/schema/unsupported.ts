@@ -52,7 +52,6 @@ export const gaps: readonly Gap[] = [
     missing: "charts of traffic need Envoy's metrics; link to yours with ui_config.dashboard_url_templates",
   },
   { keys: ["peering.enabled"], missing: "cluster peering is left out; join datacenters with retry_join_wan" },
-  { keys: ["locality.region"], missing: "routing by locality needs Envoy; ask with ?near, or use a prepared query" },
   { keys: ["cloud.resource_id"], missing: "HashiCorp's cloud platform is not supported" },
   { keys: ["log_sublevels"], missing: "parts of the log have no levels of their own; log_level applies to all" },
   {

@@ -17,6 +17,7 @@ import { assert } from "../../types/errors.ts";
 import type { Steps } from "../../types/steps.ts";
 import type { NamedHandler, HandlerContext } from "./method.ts";
 import { decodeQueryOptions, encodeQueryMeta, requestDatacenter } from "../wire/query-options.ts";
+import { requireLocal } from "../wire/records.ts";
 import { listOrNil, type Struct, structs } from "../wire/values.ts";
 
 export interface ReadMethod<Kind extends QueryKind = QueryKind> {
@@ -112,7 +113,7 @@ async function answerRead(
 ): Promise<Encodable> {
   const { consistency, token, minIndex, wait } = decodeQueryOptions(args);
   const options: ReadOptions = { consistency, datacenter: requestDatacenter(args), token };
-  const query = method.decode(args, config().datacenter);
+  const query = method.decode(requireLocal(args), config().datacenter);
   const { list, encodeLong } = method;
   const request: SharedRead<QueryKind, EncodedReply> = {
     key: readKey(query, options, ["rpc", method.method]),

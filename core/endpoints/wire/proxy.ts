@@ -1,110 +1,50 @@
-/**
- * The struct that configures a proxy. On the wire it has all fields. Our records leave out the
- * empty ones.
- */
-import type { Fields } from "../../codec/fields.ts";
+/** The struct that configures a proxy. Empty fields are left out, and Go reads them as zero. */
+import { Fields } from "../../codec/fields.ts";
 import { type Encodable, Malformed } from "../../codec/msgpack.ts";
-import { type Json, type JsonObject, withoutEmpty } from "../../types/json.ts";
-import { decodeJson, encodeJsonObject, type Struct, structs } from "./values.ts";
+import { type FieldShape, proxyShape, type Shape } from "../../connect/proxy-shape.ts";
+import { isEmpty, isObject, type Json, type JsonObject } from "../../types/json.ts";
+import { decodeJson, encodeJson, type Struct } from "./values.ts";
 
 export function encodeProxy(proxy: JsonObject | undefined): Struct {
-  const given = proxy ?? {};
-  const expose = objectOf(given["Expose"]);
-  return {
-    Config: configOf(given["Config"]),
-    DestinationServiceID: textOf(given["DestinationServiceID"]),
-    DestinationServiceName: textOf(given["DestinationServiceName"]),
-    Expose: { Checks: expose["Checks"] === true, Paths: listOf(expose["Paths"], encodePath) },
-    LocalServiceAddress: textOf(given["LocalServiceAddress"]),
-    LocalServicePort: numberOf(given["LocalServicePort"]),
-    MeshGateway: { Mode: textOf(objectOf(given["MeshGateway"])["Mode"]) },
-    Upstreams: listOf(given["Upstreams"], encodeUpstream),
-  };
+  return proxy === undefined ? {} : encodeStruct(proxyShape, proxy);
 }
 
-function encodeUpstream(upstream: JsonObject): Struct {
-  return {
-    Config: configOf(upstream["Config"]),
-    Datacenter: textOf(upstream["Datacenter"]),
-    DestinationName: textOf(upstream["DestinationName"]),
-    DestinationNamespace: textOf(upstream["DestinationNamespace"]),
-    DestinationType: textOf(upstream["DestinationType"]),
-    IngressHosts: null,
-    LocalBindAddress: textOf(upstream["LocalBindAddress"]),
-    LocalBindPort: numberOf(upstream["LocalBindPort"]),
-    MeshGateway: { Mode: textOf(objectOf(upstream["MeshGateway"])["Mode"]) },
-  };
+function encodeStruct(shape: Shape, given: Json): Struct {
+  const struct: Record<string, Encodable> = {};
+  for (const [name, value] of Object.entries(isObject(given) ? given : {}))
+    if (Object.hasOwn(shape, name) && !isEmpty(value)) struct[name] = encodeField(shape[name] as FieldShape, value);
+  return struct;
 }
 
-function encodePath(path: JsonObject): Struct {
-  return {
-    ListenerPort: numberOf(path["ListenerPort"]),
-    LocalPathPort: numberOf(path["LocalPathPort"]),
-    ParsedFromCheck: path["ParsedFromCheck"] === true,
-    Path: textOf(path["Path"]),
-    Protocol: textOf(path["Protocol"]),
-  };
+function encodeField(shape: FieldShape, value: Json): Encodable {
+  if (typeof shape === "string") return shape === "integer" ? numberOf(value) : encodeJson(value);
+  if (!Array.isArray(shape)) return encodeStruct(shape, value);
+  return Array.isArray(value) ? value.map((item) => encodeStruct(shape[0], item)) : null;
 }
 
 /** Returns undefined if no field is set, as for every ordinary service. Throws `Malformed`. */
 export function decodeProxy(fields: Fields): JsonObject | undefined {
-  const expose = fields.fields("Expose");
-  const proxy = withoutEmpty({
-    DestinationServiceName: fields.text("DestinationServiceName"),
-    DestinationServiceID: fields.text("DestinationServiceID"),
-    LocalServiceAddress: fields.text("LocalServiceAddress"),
-    LocalServicePort: fields.signed("LocalServicePort"),
-    Config: decodeConfig(fields),
-    Upstreams: structs(fields, "Upstreams").map(decodeUpstream),
-    MeshGateway: meshGateway(fields),
-    Expose: withoutEmpty({ Checks: expose.flag("Checks"), Paths: structs(expose, "Paths").map(decodePath) }),
-  });
-  return Object.keys(proxy).length === 0 ? undefined : proxy;
+  const proxy = decodeStruct(proxyShape, fields);
+  return isEmpty(proxy) ? undefined : proxy;
 }
 
-function decodeUpstream(fields: Fields): JsonObject {
-  return withoutEmpty({
-    DestinationType: fields.text("DestinationType"),
-    DestinationNamespace: fields.text("DestinationNamespace"),
-    DestinationName: fields.text("DestinationName"),
-    Datacenter: fields.text("Datacenter"),
-    LocalBindAddress: fields.text("LocalBindAddress"),
-    LocalBindPort: fields.signed("LocalBindPort"),
-    Config: decodeConfig(fields),
-    MeshGateway: meshGateway(fields),
-  });
+function decodeStruct(shape: Shape, fields: Fields): JsonObject {
+  const struct: Record<string, Json> = {};
+  for (const name in shape) {
+    const value = fields.has(name) ? decodeField(shape[name] as FieldShape, fields, name) : null;
+    if (!isEmpty(value)) struct[name] = value;
+  }
+  return struct;
 }
 
-function decodePath(fields: Fields): JsonObject {
-  return withoutEmpty({
-    ListenerPort: fields.signed("ListenerPort"),
-    Path: fields.text("Path"),
-    LocalPathPort: fields.signed("LocalPathPort"),
-    Protocol: fields.text("Protocol"),
-    ParsedFromCheck: fields.flag("ParsedFromCheck"),
-  });
-}
-
-function meshGateway(fields: Fields): JsonObject {
-  return withoutEmpty({ Mode: fields.fields("MeshGateway").text("Mode") });
-}
-
-function decodeConfig(fields: Fields): Json {
-  const config = decodeJson(fields.value("Config"));
-  if (config !== null && (typeof config !== "object" || Array.isArray(config))) throw new Malformed("Config is not a map");
-  return config;
+function decodeField(shape: FieldShape, fields: Fields, name: string): Json {
+  if (Array.isArray(shape)) return fields.list(name).map((item) => decodeStruct(shape[0], new Fields(item)));
+  if (typeof shape !== "string") return decodeStruct(shape, fields.fields(name));
+  if (shape !== "free") return shape === "text" ? fields.text(name) : shape === "flag" ? fields.flag(name) : fields.signed(name);
+  const free = decodeJson(fields.value(name));
+  if (free !== null && !isObject(free)) throw new Malformed(`${name} is not a map`);
+  return free;
 }
 
 export const textOf = (value: Json | undefined): string => (typeof value === "string" ? value : "");
 export const numberOf = (value: Json | undefined): number => (typeof value === "number" ? value : 0);
-function objectOf(value: Json | undefined): JsonObject {
-  return typeof value === "object" && value !== null && !Array.isArray(value) ? (value as JsonObject) : {};
-}
-
-function listOf(value: Json | undefined, encode: (item: JsonObject) => Struct): Encodable {
-  return Array.isArray(value) && value.length > 0 ? (value as readonly Json[]).map((item) => encode(objectOf(item))) : null;
-}
-
-function configOf(value: Json | undefined): Encodable {
-  return value === undefined || value === null ? null : encodeJsonObject(objectOf(value));
-}

@@ -1,8 +1,9 @@
 /**
- * The records of the catalog as Consul 1.8's structs. Encoders write every field that the struct
- * has. Decoders accept what Go accepts: a missing or nil field is zero, and unknown fields are
- * ignored. Decoders throw `Malformed`.
+ * The records of the catalog as Consul's structs. Encoders write the fields that came after 1.8
+ * only if they are set. Decoders accept what Go accepts: a missing or nil field is zero, and
+ * unknown fields are ignored. Decoders throw `Malformed`.
  */
+import { rejected } from "../../types/errors.ts";
 import { defaultPort } from "../../catalog/model/ports.ts";
 import { Fields } from "../../codec/fields.ts";
 import { type Encodable, Float } from "../../codec/msgpack.ts";
@@ -13,6 +14,7 @@ import type {
   CheckRecord,
   Indexed,
   KvRecord,
+  Locality,
   NodeRecord,
   ServiceAddress,
   ServiceFields,
@@ -57,6 +59,27 @@ export function withoutIndexes<Record extends Indexed>(record: Record): Omit<Rec
   return fields;
 }
 
+export function encodeLocality(locality: Locality | undefined, name = "Locality"): Struct {
+  return locality === undefined ? {} : { [name]: { Region: locality.region, Zone: locality.zone } };
+}
+
+export function decodeLocality(fields: Fields, name = "Locality"): { readonly locality: Locality } | undefined {
+  const given = pointer(fields, name);
+  return given && { locality: { region: given.text("Region"), zone: given.text("Zone") } };
+}
+
+function decodeSocketPath(fields: Fields, name: string): { readonly socketPath: string } | undefined {
+  const socketPath = fields.text(name);
+  return socketPath === "" ? undefined : { socketPath };
+}
+
+/** Throws `rejected` if a request or a row is about a peer. It must not be taken for a local one. */
+export function requireLocal(fields: Fields): Fields {
+  const other = ["PeerName", "SamenessGroup"].find((name) => fields.text(name) !== "");
+  if (other !== undefined) throw rejected(`Cluster peerings are not supported by this server: leave out ${other}`);
+  return fields;
+}
+
 // ---- structs.Node
 
 export function encodeNode(node: NodeRecord): Struct {
@@ -67,6 +90,7 @@ export function encodeNode(node: NodeRecord): Struct {
     Datacenter: node.datacenter,
     TaggedAddresses: encodeMap(node.taggedAddresses),
     Meta: encodeMap(node.meta),
+    ...encodeLocality(node.locality),
     ...encodeIndexed(node),
   };
 }
@@ -79,17 +103,12 @@ export function decodeNode(fields: Fields): NodeRecord {
     datacenter: fields.text("Datacenter"),
     taggedAddresses: stringMapField(fields, "TaggedAddresses"),
     meta: stringMapField(fields, "Meta"),
+    ...decodeLocality(fields),
     ...decodeIndexed(fields),
   };
 }
 
 // ---- structs.NodeService
-
-const typicalProxy = encodeProxy(undefined);
-
-function proxyOf(service: ServiceFields): Struct {
-  return service.proxy === undefined ? typicalProxy : encodeProxy(service.proxy);
-}
 
 /**
  * A service without tags gets nil instead of an empty list. Agents register such a service with
@@ -106,9 +125,11 @@ export function encodeService(service: ServiceFields & Partial<Indexed>): Struct
     Meta: encodeMap(service.meta),
     Port: service.port,
     ...encodePorts("Ports", service.ports),
+    ...(service.socketPath && { SocketPath: service.socketPath }),
+    ...encodeLocality(service.locality),
     Weights: { Passing: service.weights.passing, Warning: service.weights.warning },
     EnableTagOverride: service.enableTagOverride,
-    Proxy: proxyOf(service),
+    Proxy: encodeProxy(service.proxy),
     Connect: { Native: service.connectNative, SidecarService: null },
     LocallyRegisteredAsSidecar: false,
     ...encodeIndexed({ ...unapplied, ...service }),
@@ -126,6 +147,8 @@ export function decodeService(fields: Fields): ServiceFields & Indexed {
     meta: stringMapField(fields, "Meta"),
     port: fields.signed("Port") || defaultPort(decodePorts(fields, "Ports")),
     ports: decodePorts(fields, "Ports"),
+    ...decodeSocketPath(fields, "SocketPath"),
+    ...decodeLocality(fields),
     weights: decodeWeights(pointer(fields, "Weights")),
     enableTagOverride: fields.flag("EnableTagOverride"),
     proxy: decodeProxy(fields.fields("Proxy")),
@@ -196,8 +219,10 @@ export function encodeInstance({ node, service }: ServiceInstance): Struct {
     ServiceMeta: encodeMap(service.meta ?? {}),
     ServicePort: service.port,
     ...encodePorts("ServicePorts", service.ports),
+    ...(service.socketPath && { ServiceSocketPath: service.socketPath }),
+    ...encodeLocality(service.locality, "ServiceLocality"),
     ServiceEnableTagOverride: service.enableTagOverride,
-    ServiceProxy: proxyOf(service),
+    ServiceProxy: encodeProxy(service.proxy),
     ServiceConnect: { Native: service.connectNative, SidecarService: null },
     ...encodeIndexed(service),
   };
@@ -225,6 +250,8 @@ export function decodeInstance(fields: Fields): ServiceInstance {
     meta: stringMapField(fields, "ServiceMeta"),
     port: fields.signed("ServicePort"),
     ports: decodePorts(fields, "ServicePorts"),
+    ...decodeSocketPath(fields, "ServiceSocketPath"),
+    ...decodeLocality(fields, "ServiceLocality"),
     weights: decodeWeights(pointer(fields, "ServiceWeights")),
     enableTagOverride: fields.flag("ServiceEnableTagOverride"),
     proxy: decodeProxy(fields.fields("ServiceProxy")),

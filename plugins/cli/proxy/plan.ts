@@ -35,6 +35,8 @@ export interface Registered {
     readonly DestinationServiceID?: string;
     readonly LocalServiceAddress?: string;
     readonly LocalServicePort?: number;
+    readonly LocalServiceSocketPath?: string;
+    readonly Mode?: string;
     readonly Config?: JsonObject;
     readonly Upstreams?: readonly RegisteredUpstream[];
   };
@@ -46,6 +48,9 @@ interface RegisteredUpstream {
   readonly Datacenter?: string;
   readonly LocalBindAddress?: string;
   readonly LocalBindPort: number;
+  readonly LocalBindSocketPath?: string;
+  readonly DestinationPeer?: string;
+  readonly CentrallyConfigured?: boolean;
   readonly Config?: JsonObject;
 }
 
@@ -59,12 +64,20 @@ interface PlanFlags {
 export function planOfRegistration({ ID, Kind, Address, Port, Proxy: proxy }: Registered): Plan {
   if (Kind !== "connect-proxy" || proxy === undefined)
     throw new CommandError(`The service ${goQuote(ID)} is not a valid connect proxy. Did you mean -sidecar-for=${ID}?`);
+  const upstreams = (proxy.Upstreams ?? []).filter(({ CentrallyConfigured }) => !CentrallyConfigured);
+  const forEnvoy = Object.entries({
+    "a transparent mode": proxy.Mode === "transparent",
+    "a Unix socket": proxy.LocalServiceSocketPath || upstreams.some(({ LocalBindSocketPath }) => LocalBindSocketPath),
+    "an upstream at a peer": upstreams.some(({ DestinationPeer }) => DestinationPeer),
+  }).find(([, isAsked]) => isAsked);
+  if (forEnvoy !== undefined)
+    throw new CommandError(`The service ${goQuote(ID)} has ${forEnvoy[0]}, which this proxy lacks. Remove that, or use Envoy.`);
   const { bind_address, bind_port, local_service_address } = proxy.Config ?? {};
   const at = { host: String(bind_address || Address || everyAddress), port: portOf("bind_port", String(bind_port || Port)) };
   const to = local_service_address
     ? addressOf("local_service_address", String(local_service_address), loopback)
     : { host: proxy.LocalServiceAddress || loopback, port: proxy.LocalServicePort ?? 0 };
-  const entrances = [inbound({ at, to }, proxy.Config), ...(proxy.Upstreams ?? []).map(upstream)];
+  const entrances = [inbound({ at, to }, proxy.Config), ...upstreams.map(upstream)];
   return { service: proxy.DestinationServiceName, entrances };
 }
 

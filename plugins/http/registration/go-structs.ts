@@ -3,7 +3,7 @@
  * type names that its error texts show. The snake_case spelling of a field is a field of its own;
  * parse.ts decides which of the two wins.
  */
-import { laterCheck, laterProxy, laterService, laterUpstream } from "../../../core/definitions/later-fields.ts";
+import { laterCheck, laterService } from "../../../core/definitions/later-fields.ts";
 import {
   any,
   bool,
@@ -18,6 +18,7 @@ import {
   string,
   struct,
 } from "../../../core/go/json-decode.ts";
+import { localityType, proxyType } from "./proxy.ts";
 
 const checkTwins =
   'struct { Interval interface {}; Timeout interface {}; TTL interface {}; DeregisterCriticalServiceAfter interface {}; Args []string "json:\\"args\\""; ' +
@@ -91,68 +92,6 @@ const checkType = custom(
   ),
 );
 
-const meshGateway = struct("structs.MeshGatewayConfig", { Mode: string });
-
-const upstream = custom(
-  struct(
-    'struct { DestinationTypeSnake string "json:\\"destination_type\\""; DestinationNamespaceSnake string "json:\\"destination_namespace\\""; ' +
-      'DestinationNameSnake string "json:\\"destination_name\\""; LocalBindPortSnake int "json:\\"local_bind_port\\""; ' +
-      'LocalBindAddressSnake string "json:\\"local_bind_address\\""; *structs.Alias }',
-    {
-      DestinationType: string,
-      destination_type: string,
-      DestinationNamespace: string,
-      destination_namespace: string,
-      DestinationName: string,
-      destination_name: string,
-      Datacenter: string,
-      LocalBindAddress: string,
-      local_bind_address: string,
-      LocalBindPort: int,
-      local_bind_port: int,
-      Config: map(any),
-      MeshGateway: meshGateway,
-      mesh_gateway: meshGateway,
-    },
-    laterUpstream,
-  ),
-);
-
-const exposePath = custom(
-  struct("structs.ExposePath", {
-    ListenerPort: int,
-    listener_port: int,
-    Path: string,
-    LocalPathPort: int,
-    local_path_port: int,
-    Protocol: string,
-    ParsedFromCheck: bool,
-  }),
-);
-
-const proxy = custom(
-  struct(
-    'struct { DestinationServiceNameSnake string "json:\\"destination_service_name\\""; DestinationServiceIDSnake string "json:\\"destination_service_id\\""; ' +
-      'LocalServiceAddressSnake string "json:\\"local_service_address\\""; LocalServicePortSnake int "json:\\"local_service_port\\""; *structs.Alias }',
-    {
-      DestinationServiceName: string,
-      destination_service_name: string,
-      DestinationServiceID: string,
-      destination_service_id: string,
-      LocalServiceAddress: string,
-      local_service_address: string,
-      LocalServicePort: int,
-      local_service_port: int,
-      Config: map(any),
-      Upstreams: slice(pointer(upstream), "structs.Upstreams"),
-      MeshGateway: meshGateway,
-      mesh_gateway: meshGateway,
-      Expose: struct("structs.ExposeConfig", { Checks: bool, Paths: slice(pointer(exposePath), "[]structs.ExposePath") }),
-    },
-    laterProxy,
-  ),
-);
-
 const addresses = map(struct("structs.ServiceAddress", { Address: string, Port: int }));
 
 /** The body of /v1/agent/service/register, and also a sidecar service inside such a body. */
@@ -176,7 +115,10 @@ export const serviceDefinitionType: GoType = strict(
       Token: string,
       EnableTagOverride: bool,
       enable_tag_override: bool,
-      Proxy: proxy,
+      SocketPath: string,
+      socket_path: string,
+      Locality: localityType,
+      Proxy: proxyType,
       Connect: lenient(
         struct('struct { SidecarServiceSnake *structs.ServiceDefinition "json:\\"sidecar_service\\""; *structs.Alias }', {
           Native: bool,

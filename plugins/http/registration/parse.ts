@@ -4,7 +4,7 @@
  * snake_case (go-structs.ts). core/config/definitions.ts does the same for configuration files.
  */
 import type { ServiceAddress, ServicePort } from "../../../core/catalog/model/records.ts";
-import type { JsonObject } from "../../../core/types/json.ts";
+import { proxyRecord } from "../../../core/connect/proxy-shape.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../../core/definitions/definitions.ts";
@@ -13,6 +13,7 @@ import { checkDefinitionType, serviceDefinitionType } from "./go-structs.ts";
 import { type DecodedFields, decodeAs, type GoType } from "../../../core/go/json-decode.ts";
 import { JsonError, type LiteralJson } from "../../../core/go/json.ts";
 import { setOwn } from "../../../core/go/text.ts";
+import { localityField } from "./proxy.ts";
 
 /**
  * Parses a service that an API client sent. Throws `AgentError("bad-request")` with "Request decode
@@ -149,7 +150,7 @@ function serviceOf(given: DecodedFields): ServiceDefinition {
   const fields = new Fields(given);
   const addresses = fields.get<Readonly<Record<string, DecodedFields>>>("TaggedAddresses", "tagged_addresses");
   const weights = fields.get<DecodedFields>("Weights");
-  const proxy = fields.get<DecodedFields>("Proxy");
+  const socketPath = fields.text("SocketPath", "socket_path");
   const connect = new Fields(fields.get<DecodedFields>("Connect") ?? {});
   const sidecar = connect.get<DecodedFields>("SidecarService", "sidecar_service");
   const single = fields.get<DecodedFields>("Check");
@@ -169,6 +170,8 @@ function serviceOf(given: DecodedFields): ServiceDefinition {
     meta: fields.get<Readonly<Record<string, string>>>("Meta"),
     port: fields.number("Port"),
     ports: (fields.list("Ports") ?? []).map(portOf),
+    ...(socketPath && { socketPath }),
+    ...localityField(given["Locality"]),
     weights:
       weights === undefined
         ? undefined
@@ -176,7 +179,7 @@ function serviceOf(given: DecodedFields): ServiceDefinition {
     token: fields.text("Token"),
     enableTagOverride: fields.flag("EnableTagOverride", "enable_tag_override"),
     checks,
-    proxy: proxy === undefined ? undefined : proxyOf(new Fields(proxy)),
+    proxy: proxyRecord(given["Proxy"]),
     connectNative: connect.flag("Native"),
     sidecar: sidecar === undefined ? undefined : serviceOf(sidecar),
   };
@@ -199,54 +202,4 @@ function portOf(given: DecodedFields): ServicePort {
 function addressOf(given: DecodedFields): ServiceAddress {
   const fields = new Fields(given);
   return { address: fields.text("Address"), port: fields.number("Port") };
-}
-
-/** Returns the given fields only, under Consul's own names. */
-function proxyOf(fields: Fields): JsonObject {
-  const expose = fields.get<DecodedFields>("Expose");
-  return given({
-    DestinationServiceName: fields.get("DestinationServiceName", "destination_service_name"),
-    DestinationServiceID: fields.get("DestinationServiceID", "destination_service_id"),
-    LocalServiceAddress: fields.get("LocalServiceAddress", "local_service_address"),
-    LocalServicePort: fields.get("LocalServicePort", "local_service_port"),
-    Config: fields.get("Config"),
-    Upstreams: fields.list("Upstreams")?.map((upstream) => upstreamOf(new Fields(upstream))),
-    MeshGateway: meshGatewayOf(fields),
-    Expose: expose === undefined ? undefined : exposeOf(new Fields(expose)),
-  });
-}
-
-function upstreamOf(fields: Fields): JsonObject {
-  return given({
-    DestinationType: fields.get("DestinationType", "destination_type"),
-    DestinationNamespace: fields.get("DestinationNamespace", "destination_namespace"),
-    DestinationName: fields.get("DestinationName", "destination_name"),
-    Datacenter: fields.get("Datacenter"),
-    LocalBindAddress: fields.get("LocalBindAddress", "local_bind_address"),
-    LocalBindPort: fields.get("LocalBindPort", "local_bind_port"),
-    Config: fields.get("Config"),
-    MeshGateway: meshGatewayOf(fields),
-  });
-}
-
-function meshGatewayOf(fields: Fields): JsonObject | undefined {
-  const gateway = fields.get<DecodedFields>("MeshGateway", "mesh_gateway");
-  return gateway === undefined ? undefined : given({ Mode: new Fields(gateway).get("Mode") });
-}
-
-function exposeOf(fields: Fields): JsonObject {
-  return given({ Checks: fields.get("Checks"), Paths: fields.list("Paths")?.map((path) => exposePathOf(new Fields(path))) });
-}
-
-function exposePathOf(fields: Fields): JsonObject {
-  return given({
-    ListenerPort: fields.get("ListenerPort", "listener_port"),
-    Path: fields.get("Path"),
-    LocalPathPort: fields.get("LocalPathPort", "local_path_port"),
-    Protocol: fields.get("Protocol"),
-  });
-}
-
-function given(fields: Readonly<Record<string, unknown>>): JsonObject {
-  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as JsonObject;
 }

@@ -101,7 +101,7 @@ function self(context: ApiContext, request: HttpRequest): HttpReply {
   const coordinate = config.disableCoordinates ? "null" : coordinateJson(agent.cluster.coordinate());
   const json =
     `{"Config":${summary},"DebugConfig":${jsonValue(debugConfig(agent))},"Coord":${coordinate},"Member":${memberJson(agent.cluster.self())},` +
-    `"Stats":${jsonMap(agent.stats(), jsonStringMap)},"Meta":${jsonStringMap({ ...config.nodeMeta, "consul-network-segment": "" })}}`;
+    `"Stats":${jsonMap(agent.stats(), jsonStringMap)},"Meta":${jsonStringMap({ ...config.nodeMeta, "consul-network-segment": "", "consul-version": config.reportedVersion })}}`;
   return jsonReply(json, isPretty(request, agent));
 }
 

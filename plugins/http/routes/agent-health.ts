@@ -86,7 +86,8 @@ function health(context: ApiContext, { service }: LocalService): { readonly stat
   const status = checks.reduce<Status>((worst, check) => worse(worst, statusOf(check)), "passing");
   const node = context.agent.config.nodeName;
   const checksJson = jsonArray(checks, (check) => clientCheckJson(check, node));
-  return { status, json: `{"AggregatedStatus":"${status}","Service":${agentServiceJson(service, "")},"Checks":${checksJson}}` };
+  const shown = agentServiceJson(service, { datacenter: context.agent.config.datacenter });
+  return { status, json: `{"AggregatedStatus":"${status}","Service":${shown},"Checks":${checksJson}}` };
 }
 
 function statusOf({ check }: LocalCheck): Status {

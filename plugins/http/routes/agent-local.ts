@@ -41,7 +41,7 @@ function services(context: ApiContext, request: HttpRequest): Promise<HttpReply>
     entries: agent.local.services,
     isVisible: ({ authorizer }, entry) => authorizer.allows("service", "read", entry.service.service),
     keep: ({ service: fields }) => keep?.(fields) ?? true,
-    write: ([id, entry]) => `${jsonString(id)}:${agentServiceJson(entry.service, "")}`,
+    write: ([id, entry]) => `${jsonString(id)}:${agentServiceJson(entry.service, { datacenter: agent.config.datacenter })}`,
   });
 }
 
@@ -61,10 +61,12 @@ async function service(context: ApiContext, changes: LocalChanges, request: Http
     agent.acl.demand(caller, servicePermission(agent, "read", id));
     const current = contentHash(entry.service);
     if (current !== hash || changes.now() >= deadline || request.cancel.aborted) {
-      return jsonReply(agentServiceJson(entry.service, current), isPretty(request, agent), 200, [
-        "X-Consul-Contenthash",
-        current,
-      ]);
+      return jsonReply(
+        agentServiceJson(entry.service, { datacenter: config.datacenter, contentHash: current }),
+        isPretty(request, agent),
+        200,
+        ["X-Consul-Contenthash", current],
+      );
     }
     await whilePermissionsLast(agent.acl, request, caller, (cancel) => changes.wait(version, deadline, cancel));
   }

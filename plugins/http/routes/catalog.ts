@@ -18,6 +18,7 @@ import {
   textOf,
 } from "../bodies.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
+import { localityField } from "../registration/proxy.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import { cacheControlOf, cacheHeaders } from "../cache.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
@@ -199,6 +200,7 @@ async function register(context: ApiContext, request: HttpRequest): Promise<Http
       datacenter: textOf(body["Datacenter"]) || agent.config.datacenter,
       taggedAddresses: stringMap(body["TaggedAddresses"]),
       nodeMeta: stringMap(body["NodeMeta"]),
+      ...localityField(body["Locality"]),
       skipNodeUpdate: flag(body["SkipNodeUpdate"]),
       service: service === undefined ? undefined : serviceFields(service),
       checks: checks.map(registeredCheck),

@@ -9,7 +9,7 @@ const known = new WeakMap<ServiceFields, string>();
 
 /** Returns up to sixteen hexadecimal digits, the same as Consul 1.8.7. */
 export function contentHash(fields: ServiceFields): string {
-  const hash = known.get(fields) ?? formatHash(agentService(JSON.parse(agentServiceJson(fields, ""))));
+  const hash = known.get(fields) ?? formatHash(agentService(JSON.parse(agentServiceJson(fields))));
   known.set(fields, hash);
   return hash;
 }

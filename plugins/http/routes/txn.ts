@@ -7,6 +7,7 @@ import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError, rejected } from "../../../core/types/errors.ts";
 import { tenancy } from "../../../core/definitions/later-fields.ts";
 import { checkFields, fields, healthCheck, nodeService, number, serviceFields, stringMap, textOf, txnNode } from "../bodies.ts";
+import { localityField } from "../registration/proxy.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import {
@@ -183,13 +184,11 @@ function nodeTxnOp(given: DecodedFields, datacenter: string): TxnOp {
       datacenter: textOf(node["Datacenter"]) || datacenter,
       taggedAddresses: stringMap(node["TaggedAddresses"]),
       meta: stringMap(node["Meta"]),
+      ...localityField(node["Locality"]),
       modifyIndex: number(node["ModifyIndex"]),
     },
   };
 }
-
-/** Consul 1.8 ignores these fields of a service in a transaction. */
-const unsupported = { kind: "", taggedAddresses: undefined, proxy: undefined, connectNative: false } as const;
 
 function serviceTxnOp(given: DecodedFields): TxnOp {
   const service = fields(given["Service"]) ?? {};
@@ -197,7 +196,7 @@ function serviceTxnOp(given: DecodedFields): TxnOp {
     on: "service",
     verb: textOf(given["Verb"]) as TxnVerb,
     node: textOf(given["Node"]),
-    service: { ...serviceFields(service), ...unsupported, modifyIndex: number(service["ModifyIndex"]) },
+    service: { ...serviceFields(service), modifyIndex: number(service["ModifyIndex"]) },
   };
 }
 

@@ -29,6 +29,7 @@ import {
   node,
   nodeHead,
   ports,
+  locality,
   proxy,
   service,
   status,
@@ -68,6 +69,8 @@ const serviceNode = named(
     ServiceEnableTagOverride: boolean,
     ServiceProxy: proxy,
     ServiceConnect: connect,
+    "ServiceSocketPath?": string,
+    "ServiceLocality?": orNull(locality),
     ...indexes,
   }),
 );

@@ -19,7 +19,7 @@ import { boolean, each, either, integer, list, map, named, object, oneOf, orNull
 const agentService = named(
   "AgentService",
   "An instance of a service, as its own agent has it.",
-  object({ ...serviceHead, "ContentHash?": string, "Proxy?": proxy, "Connect?": connect }),
+  object({ ...serviceHead, "Datacenter?": string, "ContentHash?": string, "Proxy?": proxy, "Connect?": connect }),
 );
 
 const serviceHealth = named(

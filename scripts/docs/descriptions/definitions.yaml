@@ -9,6 +9,9 @@ Service definitions:
     DNS answers for `NAME.port.SERVICE.service.consul`.
   service.ports[].port: The number of that port.
   service.ports[].default: Marks the port that is shown to clients that know only one.
+  service.socket_path: The Unix socket of the instance, instead of an address and a port.
+  service.locality.region: The region of the instance. Only Envoy routes by it.
+  service.locality.zone: The zone of the instance within its region.
   service.tags: Labels by which DNS and HTTP can select instances, as in `TAG.NAME.service.consul`.
   service.meta: Pairs of metadata that the catalog stores with the instance.
   service.tagged_addresses.*.address: A further address of the instance, under a tag such as `wan`.
@@ -47,6 +50,23 @@ Service definitions:
     `connect_timeout_ms`.
   service.proxy.mesh_gateway.mode, service.proxy.upstreams[].mesh_gateway.mode: How Envoy would use mesh
     gateways. The value is stored, and the built-in proxy ignores it.
+  service.proxy.mode: With `transparent`, Envoy gets all traffic of its service. The value is stored, and the
+    built-in proxy refuses to start with it.
+  service.proxy.local_service_socket_path: The Unix socket at which Envoy reaches its service. For a sidecar,
+    the default is the `socket_path` of its service. The built-in proxy refuses to start with it.
+  service.proxy.upstreams[].local_bind_socket_path, service.proxy.upstreams[].local_bind_socket_mode:
+    The Unix socket on which Envoy listens for this upstream, and its mode. The value is stored, and
+    the built-in proxy refuses to start with a socket.
+  service.proxy.upstreams[].destination_peer: The cluster peer of the destination. The value is stored, but
+    there are no peerings, so the built-in proxy refuses to start with it.
+  service.proxy.upstreams[].destination_partition: A setting of Consul Enterprise. The value is stored, and the
+    built-in proxy ignores it.
+  service.proxy.transparent_proxy.outbound_listener_port, service.proxy.transparent_proxy.dialed_directly, service.proxy.mutual_tls_mode:
+    A setting of a transparent Envoy. The value is stored, and the built-in proxy ignores it.
+  service.proxy.access_logs.enabled, service.proxy.access_logs.disable_listener_logs, service.proxy.access_logs.type, service.proxy.access_logs.path, service.proxy.access_logs.json_format, service.proxy.access_logs.text_format:
+    Describes the access log of Envoy. The value is stored, and the built-in proxy ignores it.
+  service.proxy.envoy_extensions[].name, service.proxy.envoy_extensions[].required, service.proxy.envoy_extensions[].arguments, service.proxy.envoy_extensions[].consul_version, service.proxy.envoy_extensions[].envoy_version:
+    Describes an extension of Envoy. The value is stored, and the built-in proxy ignores it.
   service.proxy.expose.checks: Asks Envoy to expose the paths of the service's checks. The value is
     stored, and checks go straight to the service.
   service.proxy.expose.paths[].path, service.proxy.expose.paths[].local_path_port, service.proxy.expose.paths[].listener_port, service.proxy.expose.paths[].protocol:

@@ -9,6 +9,8 @@ The node:
     in its data directory.
   disable_host_node_id: Makes a new node ID at random. If false, the ID is derived from that of the
     machine.
+  locality.region: The region of this node. The catalog stores and returns it; only Envoy routes by it.
+  locality.zone: The zone of this node within its region.
   node_meta: Pairs of metadata that the catalog stores with this node. Requests can select nodes by
     them with `?node-meta=KEY:VALUE`.
   datacenter: The datacenter that this agent belongs to. The name may have letters, digits, `-` and

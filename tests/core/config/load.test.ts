@@ -452,11 +452,11 @@ describe("services of one file", () => {
   });
 
   it("come with a warning for each part of the file that has no effect", async () => {
-    const host = configHost({ "s.hcl": 'service { name="a" socket_path="/run/a" } check { name="c" ttl="1s" }' });
+    const host = configHost({ "s.hcl": 'service { name="a" partition="east" } check { name="c" ttl="1s" }' });
     const warnings: string[] = [];
     await loadServices("s.hcl", host, warnings);
     assert.deepEqual(warnings, [
-      "service.socket_path: has no effect in this agent",
+      "service.partition: has no effect in this agent",
       "a check outside of a service is not registered; move it into its service",
     ]);
   });
@@ -491,6 +491,7 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
   nodeName: "vm",
   nodeId: "",
   nodeMeta: {},
+  locality: undefined,
   reportedVersion: "1.8.7",
   protocol: 2,
   dataDir: undefined,

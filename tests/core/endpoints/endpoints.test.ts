@@ -36,8 +36,14 @@ const dc = { Datacenter: "dc1" };
 const coord = { Vec: [0, 0, 0, 0, 0, 0, 0, 0.5], Error: 1.5, Adjustment: 0, Height: 0 };
 const unknownSession = "11111111-1111-1111-1111-111111111111";
 
-/** Requests that Consul 1.8.7 refused, with its texts. */
+const noPeers = "Cluster peerings are not supported by this server: leave out PeerName";
+
+/** Requests about peers, and those that Consul 1.8.7 refused, with its texts. */
 const refusals: readonly (readonly [method: string, args: Encodable, text: string])[] = [
+  ["Health.ServiceNodes", { ServiceName: "web", PeerName: "east" }, noPeers],
+  ["Catalog.Register", { Node: "n", Address: "a", Service: { Service: "web", PeerName: "east" } }, noPeers],
+  ["Catalog.Deregister", { Node: "n", PeerName: "east" }, noPeers],
+  ["Txn.Apply", { Ops: [{ Check: { Verb: "set", Check: { Node: "n", PeerName: "east" } } }] }, noPeers],
   ["KVS.Get", { Datacenter: "dc9", Key: "a" }, "No path to datacenter"],
   ["Operator.RaftRemovePeerByAddress", dc, 'address "" was not found in the Raft configuration'],
   ["Operator.RaftRemovePeerByID", { ...dc, ID: "x" }, 'id "x" was not found in the Raft configuration'],

@@ -23,6 +23,7 @@ import { decodeTxn, encodeTxnResult } from "../../../core/endpoints/txn.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
 import { toHex } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { withoutEmpty } from "../../support/likeness.ts";
 import { bytesOf, vectors } from "../swim/support.ts";
 
 /** Fields that the recorded agent filled in, and that this project leaves out. */
@@ -33,7 +34,10 @@ function comparable(value: Value): unknown {
   if (Array.isArray(value)) return (value as readonly Value[]).map(comparable);
   if (value instanceof Map) {
     const entries = [...(value as ValueMap)].filter(([key]) => !ownWords.has(key));
-    return Object.fromEntries(entries.sort(([left], [right]) => (left < right ? -1 : 1)).map(([k, v]) => [k, comparable(v)]));
+    // We leave out the empty fields of a proxy, which Go reads as zero.
+    return Object.fromEntries(
+      entries.map(([k, v]) => [k, /^(Service)?Proxy$/.test(k) ? withoutEmpty(comparable(v)) : comparable(v)]),
+    );
   }
   return value;
 }

@@ -8,6 +8,7 @@
  * numbers differ. The agents write in different orders while they start, so all indexes from that
  * time count as one and the same: old.
  */
+import { withoutChangesSince18 } from "../../support/since-1.8.ts";
 import type { Step } from "./steps.ts";
 
 export interface Ports {
@@ -82,8 +83,8 @@ export class Likeness {
    * if the answers agree.
    */
   difference(theirs: string, ours: string): string | undefined {
-    const left = tokenise(theirs, this.#theirParty.ports);
-    const right = tokenise(ours, this.#ourParty.ports);
+    const left = tokenise(withoutChangesSince18(theirs), this.#theirParty.ports);
+    const right = tokenise(withoutChangesSince18(ours), this.#ourParty.ports);
     if (left.text !== right.text) return compareLines(left.text, right.text);
     for (const [at, token] of left.tokens.entries()) {
       const flaw = this.#pair(token, (right.tokens[at] as Token).value);

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import type { DirectRequest } from "../../../core/ports/http.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { withoutChangesSince18 } from "../../support/since-1.8.ts";
 import { type AgentUnderTest, createAgentUnderTest } from "./agent-under-test.ts";
 import { type Exchange, readExchanges, type Reply, Shown } from "./recorded.ts";
 
@@ -70,9 +71,9 @@ async function replay(name: string, way: Way, skip: (exchange: Exchange) => bool
       // The clock is stopped, so the test must move it until the request has waited long enough.
       if (target.includes("wait=")) await agent.clock.advance(1000);
       const given = shown.write(await answer);
-      if (given !== exchange.expected) {
+      if (withoutChangesSince18(given) !== withoutChangesSince18(exchange.expected)) {
         differences.push(
-          `${name}:${exchange.line} ${exchange.method} ${target} ${body.slice(0, 200)}\n${exchange.expected}${given}`,
+          `${name}:${exchange.line} ${exchange.method} ${target} ${body.slice(0, 200)}\n${withoutChangesSince18(exchange.expected + given)}`,
         );
         break;
       }

@@ -2,6 +2,7 @@
  * Tests what the recordings do not show: limits, filters, compression, blocking requests and
  * reloads.
  */
+import { consulVersion } from "../../../core/version.ts";
 import { text } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -292,7 +293,7 @@ describe("/v1/agent/self", () => {
     assert.deepEqual(Object.keys(self), ["Config", "DebugConfig", "Coord", "Member", "Stats", "Meta"]);
     assert.equal(Object.keys(self["DebugConfig"]!).length, 206);
     assert.equal(self["DebugConfig"]!["NodeName"], "node-a");
-    assert.deepEqual(self["Meta"], { "consul-network-segment": "", env: "inv" });
+    assert.deepEqual(self["Meta"], { "consul-network-segment": "", "consul-version": consulVersion, env: "inv" });
   });
 });
 

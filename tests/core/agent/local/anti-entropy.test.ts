@@ -115,6 +115,20 @@ describe("anti-entropy", () => {
     assert.equal(state.services.get("web")?.inSync, true);
   });
 
+  it("does not send a service again for fields that the servers drop, until other servers appear", async () => {
+    const web = { ...service("web"), proxy: { DestinationServiceName: "db" } };
+    const { clock, catalog, sync } = await running((state) =>
+      state.setService({ ...web, socketPath: "/run/web", proxy: { ...web.proxy, Mode: "transparent" } }, ""),
+    );
+    const sent = (): number => catalog.told.filter((line) => line.includes("service web")).length;
+    catalog.services.set("web", { ...web, node: "n1", createIndex: 1, modifyIndex: 1 });
+    await clock.advance(300_000);
+    assert.equal(sent(), 1);
+    sync.syncFull();
+    await settle();
+    assert.equal(sent(), 2);
+  });
+
   it("removes from the catalog what it does not know, but never `consul` and `serfHealth`", async () => {
     const { catalog } = await running((_state, theirs) => {
       const indexes = { createIndex: 1, modifyIndex: 1 };
