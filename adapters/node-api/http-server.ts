@@ -1,18 +1,24 @@
 import type { Server, Socket } from "node:net";
 import type { Clock, Timer } from "../../core/ports/clock.ts";
 import type { HttpServeOptions, HttpServer } from "../../core/ports/http.ts";
+import type { Http2 } from "../../core/ports/http2.ts";
 import type { Address } from "../../core/ports/net.ts";
 import type { PeerCertificate, TlsOptions } from "../../core/ports/streams.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { SharedTurns } from "../../core/time/turns.ts";
+import { slotsWithin } from "../../core/time/unauthenticated.ts";
+import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
 import { messageOf, unreachable } from "../../core/types/errors.ts";
 import { Batches } from "../shared/batches.ts";
 import type { Admission } from "./admission.ts";
 import { builtin } from "./builtin.ts";
 import { type AdmittedClient, Clients } from "./http-connection/clients.ts";
-import { type ConnectionOwner, HttpConnection } from "./http-connection/http-connection.ts";
+import { type ConnectionOwner, HttpConnection, type Timed } from "./http-connection/http-connection.ts";
+import { Exchange } from "./http-connection/exchange.ts";
 import { answerByFetch } from "./http-connection/fetch.ts";
+import { createHttp2 } from "./http2.ts";
+import { SocketStream } from "./socket-stream.ts";
 import { removeLeftSocket } from "./stale-socket.ts";
 import { type Listener, type OpenListener, openListener } from "./listener.ts";
 import { keepAliveDelay } from "./streams.ts";
@@ -45,18 +51,29 @@ const lingerTimeout: Millis = 1_000;
 /** How often connections are checked against these limits. */
 export const sweepInterval: Millis = 500;
 
+/** Most requests at a time on one connection of HTTP/2. Go's server allows 250. */
+export const streamsPerConnectionMax = 1000;
+/** Of all connections of HTTP/2. A single client can have at most half. Beyond that comes a 429. */
+const streamsMax = 65_536;
+
+/**
+ * Most connections beyond a client's limit that get a handshake, only to be told so. A single
+ * client can have at most half. Further ones are closed without a word.
+ */
+const refusalsMax = 128;
+
 const net = builtin<typeof import("node:net")>("node:net");
 
 /**
- * HTTP/1.x over node:net, for all runtimes. There is no other way in, so every request meets the
- * same grammar and the same limits.
+ * HTTP over node:net, for all runtimes. There is no other way in, so every request meets the same
+ * grammar and the same limits.
  *
- *   node:net / node:tls ──▶ http-connection: one request at a time ──▶ `direct`, which answers the agent's API
- *                                                                 └──▶ `fetch`, for web-standard handlers
+ *   node:net / node:tls ──▶ HTTP/1.x: one request at a time ─┬─▶ `direct`, which answers the agent's API
+ *              node:tls ──▶ HTTP/2: one on each stream ──────┘└▶ `fetch`, for web-standard handlers
  *
- * The platforms' own servers are not used. They are slower for `direct`, take more memory for a
- * waiting request, begin all requests that a client sends ahead at once, and read some requests in
- * other ways than proxies do.
+ * The platforms' servers for HTTP/1 are not used. They are slower for `direct`, take more memory
+ * for a waiting request, begin all requests that a client sends ahead at once, and read some
+ * requests in other ways than proxies do.
  *
  * There are limits for the size of headers (431), for the time that a head, a request, a pause
  * between requests and the reading of an answer may take, and for the
@@ -70,10 +87,13 @@ export function createHttpServer(
 ): HttpServer {
   const clients = new Clients(admission);
   const turns = new SharedTurns(clock);
+  const http2 = createHttp2(clock);
+  const streams = new FairSemaphore(streamsMax);
   return {
     async serve(options) {
       const handshakes = new HttpsHandshakes(clock, admission.descriptorsMax);
-      const connections = new Connections(clock, options, logger, { clients, turns, handshakes });
+      const refusals = new FairSemaphore(slotsWithin(admission.descriptorsMax, refusalsMax));
+      const connections = new Connections(clock, options, logger, { clients, turns, http2, streams, handshakes, refusals });
       if ("path" in options.at && (await removeLeftSocket(options.at.path)))
         logger.child("agent").log("warn", "Replacing socket", { path: options.at.path });
       const listener = await open(
@@ -95,6 +115,15 @@ function addressOf(socket: Socket): Address {
   return { host: socket.remoteAddress ?? "", port: socket.remotePort ?? 0 };
 }
 
+interface Resources {
+  readonly clients: Clients;
+  readonly turns: SharedTurns;
+  readonly http2: Http2;
+  readonly streams: FairSemaphore;
+  readonly handshakes: HttpsHandshakes;
+  readonly refusals: FairSemaphore;
+}
+
 /** All connections of one listener. */
 class Connections implements ConnectionOwner {
   readonly direct: ConnectionOwner["direct"];
@@ -105,9 +134,9 @@ class Connections implements ConnectionOwner {
   readonly #clock: Clock;
   readonly #options: HttpServeOptions;
   readonly #logger: Logger;
-  readonly #clients: Clients;
-  readonly #handshakes: HttpsHandshakes;
-  readonly #open = new Set<HttpConnection>();
+  readonly #resources: Resources;
+  /** Connections, and the streams of HTTP/2. */
+  readonly #open = new Set<Timed>();
   readonly #shakingHands = new Set<Socket>();
   /** By the address of a connection, which is one object for all its requests. */
   readonly #peers = new WeakMap<Address, PeerCertificate>();
@@ -120,18 +149,12 @@ class Connections implements ConnectionOwner {
   /** Runs only while there are connections, so that an idle agent is not woken up. */
   #sweeping: Timer | undefined;
 
-  constructor(
-    clock: Clock,
-    options: HttpServeOptions,
-    logger: Logger,
-    shared: { readonly clients: Clients; readonly turns: SharedTurns; readonly handshakes: HttpsHandshakes },
-  ) {
+  constructor(clock: Clock, options: HttpServeOptions, logger: Logger, resources: Resources) {
     this.#clock = clock;
     this.#options = options;
     this.#logger = logger;
-    this.#clients = shared.clients;
-    this.#handshakes = shared.handshakes;
-    this.turns = shared.turns;
+    this.#resources = resources;
+    this.turns = resources.turns;
     this.batches = new Batches(clock);
     this.#now = clock.monotonic();
     this.headerBytesMax = options.limits.headerBytesMax;
@@ -154,46 +177,117 @@ class Connections implements ConnectionOwner {
       return;
     }
     socket.setKeepAlive(true, keepAliveDelay);
-    const client = this.#clients.admit(from, this.#options.limits.connectionsPerClientMax());
+    const client = this.#resources.clients.admit(from, this.#options.limits.connectionsPerClientMax());
     const { tls } = this.#options;
-    if (client === undefined) socket.end(tls === undefined ? tooManyConnections : "", () => socket.destroy());
-    else if (tls !== undefined) void this.#secure(socket, client, tls());
+    if (tls !== undefined) void (client === undefined ? this.#refuseSecure(socket, tls()) : this.#secure(socket, client, tls()));
+    else if (client === undefined) socket.end(tooManyConnections, () => socket.destroy());
     else this.#serve(socket, client);
   }
 
   /** The client's limit counts this connection already, so handshakes cannot pile up. */
   async #secure(socket: Socket, client: AdmittedClient, options: TlsOptions): Promise<void> {
+    const shaken = await this.#shakeHands(socket, options);
+    if (shaken === undefined) return client.left();
+    const { socket: secure, peer } = shaken;
+    this.#peers.set(client.address, peer);
+    if (secure.alpnProtocol === "h2") return this.#serveStreams(secure, client);
+    this.#serve(secure, client);
+    secure.resume();
+  }
+
+  /** The handshake is paid from the same budget of time as all others. */
+  async #refuseSecure(socket: Socket, options: TlsOptions): Promise<void> {
+    const { refusals } = this.#resources;
+    const { host } = addressOf(socket);
+    if (!refusals.take(host)) return void socket.destroy();
+    const shaken = await this.#shakeHands(socket, { ...options, protocols: ["http/1.1"] });
+    if (shaken === undefined) return refusals.leave(host);
+    const secure = shaken.socket;
+    const forget = this.#track({ waitsFor: "end", since: this.#clock.monotonic(), destroy: () => secure.destroy() });
+    secure.once("close", () => {
+      forget();
+      refusals.leave(host);
+    });
+    secure.end(tooManyConnections);
+    secure.resume();
+  }
+
+  /** Resolves with a paused socket. Closes the connection and returns undefined if that fails. */
+  async #shakeHands(socket: Socket, options: TlsOptions): Promise<Awaited<ReturnType<HttpsHandshakes["run"]>> | undefined> {
     const from = socket.remoteAddress ?? "";
     this.#shakingHands.add(socket);
-    const shaken = await this.#handshakes
+    const shaken = await this.#resources.handshakes
       .run(socket, options)
       .catch((error: unknown) => this.#logger.log("debug", "TLS handshake error", { from, error: messageOf(error) }));
-    if (this.#shakingHands.delete(socket) && shaken && !shaken.socket.destroyed) {
-      const { socket: secure, peer } = shaken;
-      this.#peers.set(client.address, peer);
-      secure.on("error", ignored);
-      // A paused layer reads nothing, so it would not learn of a reset.
-      socket.once("error", () => secure.destroy());
-      this.#serve(secure, client);
-      secure.resume();
-    } else {
-      socket.destroy();
-      client.left();
-    }
+    if (!this.#shakingHands.delete(socket) || !shaken || shaken.socket.destroyed) return void socket.destroy();
+    shaken.socket.on("error", ignored);
+    // A paused layer reads nothing, so it would not learn of a reset.
+    socket.once("error", () => shaken.socket.destroy());
+    return shaken;
   }
 
   #serve(socket: Socket, client: AdmittedClient): void {
-    if (this.#sweeping === undefined) {
-      this.#now = this.#clock.monotonic();
-      this.#sweepSoon();
-    }
-    const connection = new HttpConnection(this, socket, client);
-    this.#open.add(connection);
+    this.#keepTime();
+    const forget = this.#track(new HttpConnection(this, socket, client));
     socket.once("close", () => {
-      this.#open.delete(connection);
       client.left();
-      if (this.#open.size === 0) this.#whenEmpty?.();
+      forget();
     });
+  }
+
+  async #serveStreams(socket: Socket, client: AdmittedClient): Promise<void> {
+    const { http2, streams } = this.#resources;
+    const { host } = client.address;
+    let answering = 0;
+    const session = http2.serve(new SocketStream(socket), {
+      streamsMax: streamsPerConnectionMax,
+      // So a client with somewhat too long headers gets a 431.
+      headerBytesMax: 2 * this.headerBytesMax,
+      headTimeout,
+      answer: async (stream) => {
+        const exchange = new Exchange(this, stream, client);
+        // Every stream ends, whereas a handler may ignore its cancellation.
+        stream.cancel.addEventListener("abort", this.#track(exchange));
+        const hasPlace = streams.take(host);
+        answering++;
+        try {
+          await (hasPlace ? exchange.run() : exchange.refuse({ status: 429, body: tooManyRequestsText }));
+        } finally {
+          answering--;
+          connection.since = this.#now;
+          if (hasPlace) streams.leave(host);
+          if (exchange.closesConnection) session.close();
+        }
+      },
+    });
+    const connection: Timed = {
+      get waitsFor() {
+        return answering === 0 ? "request" : "answer";
+      },
+      since: this.#clock.monotonic(),
+      closeSoon: () => session.close(),
+      destroy: () => socket.destroy(),
+    };
+    const forget = this.#track(connection);
+    const fault = await session.closed;
+    if (fault !== undefined) this.#logger.log("debug", "HTTP/2 error", { from: host, error: fault.message });
+    client.left();
+    forget();
+  }
+
+  /** Checks the time limits of a connection or a stream, until the result is called. */
+  #track(timed: Timed): () => void {
+    this.#keepTime();
+    this.#open.add(timed);
+    return () => {
+      if (this.#open.delete(timed) && this.#open.size === 0) this.#whenEmpty?.();
+    };
+  }
+
+  #keepTime(): void {
+    if (this.#sweeping !== undefined) return;
+    this.#now = this.#clock.monotonic();
+    this.#sweepSoon();
   }
 
   failed(error: unknown): void {
@@ -204,7 +298,7 @@ class Connections implements ConnectionOwner {
     const closed = listener.close();
     for (const socket of this.#shakingHands) socket.destroy();
     this.#shakingHands.clear();
-    for (const connection of this.#open) connection.closeSoon();
+    for (const connection of this.#open) connection.closeSoon?.();
     const timer = this.#clock.after(deadline, () => {
       for (const connection of this.#open) connection.destroy();
     });
@@ -240,7 +334,7 @@ class Connections implements ConnectionOwner {
 }
 
 /** How long a connection may wait for this. */
-function allowance(waitsFor: HttpConnection["waitsFor"]): Millis {
+function allowance(waitsFor: Timed["waitsFor"]): Millis {
   switch (waitsFor) {
     case "request":
       return idleTimeout;
@@ -259,6 +353,7 @@ function allowance(waitsFor: HttpConnection["waitsFor"]): Millis {
   }
 }
 
+const tooManyRequestsText = "Your IP is issuing too many concurrent requests, please rate limit your calls\n";
 const tooManyText = "Your IP is issuing too many concurrent connections, please rate limit your calls\n";
 /**
  * Later versions of Consul send this on a connection beyond the limit, whatever the client says.

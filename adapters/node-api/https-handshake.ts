@@ -22,6 +22,11 @@ const plainRefusal = "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP reques
 /** Connections whose handshake has not ended. */
 const handshakesMax = 4096;
 
+/** Browsers refuse HTTP/2 over a cipher suite with CBC (RFC 9113, 9.2.2). */
+function protocolsOf({ cipherSuites = [] }: TlsOptions): readonly string[] {
+  return cipherSuites.length > 0 && cipherSuites.every((suite) => suite.includes("_CBC_")) ? ["http/1.1"] : ["h2", "http/1.1"];
+}
+
 /** The handshakes of one listener, within the budgets of unauthenticated callers. */
 export class HttpsHandshakes {
   readonly #clock: Clock;
@@ -52,7 +57,7 @@ export class HttpsHandshakes {
         throw new Error("the client does not speak TLS");
       }
       return await this.#time[options.verifyPeer ? "verified" : "public"].spend(host, handshakeCost, async (charge) => {
-        const shake = (over: ByteStream) => handshake(clock, over, "server", { protocols: ["http/1.1"], ...options });
+        const shake = (over: ByteStream) => handshake(clock, over, "server", { protocols: protocolsOf(options), ...options });
         const shaken = await (options.verifyPeer || options.asksPeer ? meteredHandshake(stream, charge, shake) : shake(stream));
         if (options.verifyPeer) charge.refund();
         return shaken;

@@ -13,6 +13,7 @@ import type { Datagrams } from "../../core/ports/datagrams.ts";
 import type { FileWatch } from "../../core/ports/file-watch.ts";
 import type { Host } from "../../core/ports/host.ts";
 import type { HttpClient, HttpServer } from "../../core/ports/http.ts";
+import type { Http2 } from "../../core/ports/http2.ts";
 import type { Compression, Runtime } from "../../core/ports/mod.ts";
 import type { ProcessRunner } from "../../core/ports/process-runner.ts";
 import type { Random } from "../../core/ports/random.ts";
@@ -32,6 +33,7 @@ import { createCrypto } from "./crypto.ts";
 import { ask, createDatagrams, joinGroup } from "./datagrams.ts";
 import { createFileWatchOfDisk } from "./file-watch.ts";
 import { createHttpServer } from "./http-server.ts";
+import { createHttp2 } from "./http2.ts";
 import { createHost } from "./host.ts";
 import { createV8Memory } from "./memory.ts";
 import { createNames } from "./names.ts";
@@ -69,6 +71,7 @@ export interface FullRuntime extends Runtime {
   readonly processes: ProcessRunner;
   readonly httpServer: HttpServer;
   readonly httpClient: HttpClient;
+  readonly http2: Http2;
   readonly host: Host;
   readonly fileWatch: FileWatch;
   readonly openStorage: (dataDirectory: string | undefined) => Promise<Storage>;
@@ -140,6 +143,7 @@ export function createNodeApiRuntime(parts: RuntimeDependencies, options: Runtim
     streams,
     processes: createProcesses(clock, shortages),
     httpServer: createHttpServer(clock, logger, admission, listeners),
+    http2: createHttp2(clock),
     httpClient: createHttpClient({
       clock,
       tls,

@@ -17,6 +17,7 @@ export interface WebResponse {
   readonly status: number;
 }
 
+/** Speaks HTTP/1.x, and with TLS also HTTP/2. A request looks the same in both. */
 export interface HttpServer {
   /** Rejects with `address-in-use`. */
   serve(options: HttpServeOptions): Promise<HttpListener>;
@@ -56,7 +57,7 @@ export interface HttpLimits {
   /** Of a body for `fetch`, which gets it whole. Beyond that the answer is 413. Default: 16 MiB. */
   readonly bodyBytesMax?: number;
   /**
-   * The maximum number of open connections from one IP address. Further ones are closed at once.
+   * The maximum number of open connections from one IP address. Further ones get a 429.
    * This is a function because a reload may change it.
    */
   readonly connectionsPerClientMax: () => number;

@@ -11,6 +11,7 @@ import type { Datagrams } from "./datagrams.ts";
 import type { FileWatch } from "./file-watch.ts";
 import type { Host } from "./host.ts";
 import type { HttpClient, HttpServer } from "./http.ts";
+import type { Http2 } from "./http2.ts";
 import type { Memory } from "./memory.ts";
 import type { ProcessRunner } from "./process-runner.ts";
 import type { Random } from "./random.ts";
@@ -38,6 +39,7 @@ export type {
   WebRequest,
   WebResponse,
 } from "./http.ts";
+export type { Http2, Http2Headers, Http2ServerStream, Http2Session, Http2Stream } from "./http2.ts";
 export type { Compression } from "./compression.ts";
 export type { Address } from "./net.ts";
 export { formatAddress, parseAddress } from "./net.ts";
@@ -69,6 +71,7 @@ export interface Runtime {
   readonly processes?: ProcessRunner;
   readonly httpServer?: HttpServer;
   readonly httpClient?: HttpClient;
+  readonly http2?: Http2;
   readonly host?: Host;
   readonly memory?: Memory;
   readonly fileWatch?: FileWatch;

@@ -3,7 +3,7 @@ import { type Bytes, concat, text, utf8 } from "../../core/types/bytes.ts";
 import { assert, describe } from "../support/harness.ts";
 import { ample, claim, deferred, pattern, rejection, type Subject } from "./subject.ts";
 
-export async function readAll(stream: ByteStream): Promise<Bytes> {
+export async function readAll(stream: Pick<ByteStream, "read">): Promise<Bytes> {
   const parts: Bytes[] = [];
   for (let part = await stream.read(); part !== undefined; part = await stream.read()) parts.push(part);
   return concat(parts);

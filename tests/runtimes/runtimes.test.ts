@@ -12,6 +12,7 @@ import { fileWatchContract } from "../contract/file-watch.ts";
 import { hostContract } from "../contract/host.ts";
 import { httpClientContract } from "../contract/http-client.ts";
 import { httpServerContract } from "../contract/http-server.ts";
+import { http2Contract } from "../contract/http2.ts";
 import { logFollowContract } from "../contract/log-follow.ts";
 import { processesContract } from "../contract/processes.ts";
 import { randomContract } from "../contract/random.ts";
@@ -63,6 +64,7 @@ fileWatchContract(
   },
   join(folder, "watched"),
 );
+http2Contract(real);
 httpClientContract(real);
 httpServerContract(real, join(folder, "http.sock"));
 telemetryContract();

@@ -251,9 +251,10 @@ describe("HTTPS", () => {
     const agent = await start({ ports, limits: { http_max_conns_per_client: 1, https_handshake_timeout: "1h" } });
     const stalled = await connect(agent, "https");
     stalled.write(Uint8Array.of(22, 3));
-    await assert.rejects(https(agent, "/v1/status/leader"));
+    const status = async () => (await https(agent, "/v1/status/leader")).status;
+    assert.equal(await status(), 429);
     stalled.abort(new Error("done"));
-    for (let round = 0; round < 2; round++) await insist(() => succeeds(https(agent, "/v1/status/leader")), Boolean);
+    for (let round = 0; round < 2; round++) await insist(status, (code) => code === 200);
   });
 
   scene("ends a handshake that stalls", async ({ start }) => {

@@ -9,6 +9,22 @@ import type { Millis } from "../../core/types/ids.ts";
 
 export { assert, describe, it };
 
+export interface Cleanup {
+  after(clean: () => unknown): void;
+}
+
+/** Like `it`, but `after` runs before the next test on every runtime, the last one first. */
+export function itWithCleanup(name: string, body: (test: Cleanup) => Promise<void>): void {
+  it(name, async () => {
+    const steps: (() => unknown)[] = [];
+    try {
+      await body({ after: (clean) => steps.unshift(clean) });
+    } finally {
+      for (const clean of steps) await clean();
+    }
+  });
+}
+
 const traps: readonly [object, string][] = [
   [Date, "now"],
   [Math, "random"],

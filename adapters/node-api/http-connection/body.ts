@@ -27,6 +27,13 @@ export interface BodySource {
   sayContinue(): void;
 }
 
+/** Finds the data in the bytes of a body, and its end. */
+export interface Framing {
+  readonly ended: boolean;
+  /** Returns how many of the bytes belong to the body. */
+  read(bytes: Bytes, take: (data: Bytes) => void): number;
+}
+
 /** No client may hold memory through this. */
 const unlimited: ByteAllowance = { take: () => true, give: () => {} };
 
@@ -38,9 +45,9 @@ const unlimited: ByteAllowance = { take: () => true, give: () => {} };
  */
 export class RequestBody {
   readonly #source: BodySource;
-  readonly #chunks: ChunkReader | undefined;
+  readonly #chunks: Framing | undefined;
   #bytes: GrowingBytes;
-  /** Bytes still to come, if the body has a length. */
+  /** Bytes still to come, if the body has a length. Otherwise 0. */
   #left: number;
   #awaitsContinue: boolean;
   #state: "unasked" | "asked" | "dropped" = "unasked";
@@ -48,9 +55,9 @@ export class RequestBody {
   #failure: AgentError | undefined;
   #waiter: { readonly resolve: (body: Bytes) => void; readonly reject: (error: Error) => void } | undefined;
 
-  constructor(head: RequestHead, allowance: ByteAllowance, source: BodySource) {
+  constructor(head: RequestHead, allowance: ByteAllowance, source: BodySource, framing?: Framing) {
     this.#source = source;
-    this.#chunks = head.chunked ? new ChunkReader() : undefined;
+    this.#chunks = framing ?? (head.chunked ? new ChunkReader() : undefined);
     this.#bytes = new GrowingBytes(allowance);
     this.#left = head.contentLength;
     this.#awaitsContinue = head.expectsContinue;
@@ -76,10 +83,8 @@ export class RequestBody {
    */
   arrived(bytes: Bytes): Bytes {
     const length = this.#chunks?.read(bytes, this.#take) ?? Math.min(bytes.length, this.#left);
-    if (this.#chunks === undefined) {
-      this.#take(bytes.subarray(0, length));
-      this.#left -= length;
-    }
+    if (this.#chunks === undefined) this.#take(bytes.subarray(0, length));
+    this.#left = Math.max(this.#left - length, 0);
     if (this.ended) this.#finish();
     return length === bytes.length ? emptyBytes : bytes.subarray(length);
   }
@@ -126,7 +131,7 @@ export class RequestBody {
   readonly #take = (data: Bytes): void => {
     if (this.#state === "dropped") return;
     if (this.#state === "asked" && this.#bytes.length + data.length > this.#bytesMax) this.#fail(tooLarge(this.#bytesMax));
-    else this.#bytes.add(data, this.#chunks === undefined ? this.#bytes.length + this.#left : undefined);
+    else this.#bytes.add(data, this.#left >= data.length ? this.#bytes.length + this.#left : undefined);
   };
 
   #finish(): void {

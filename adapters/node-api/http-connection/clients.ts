@@ -1,5 +1,6 @@
 import { type ByteAllowance, ByteBudget } from "../../../core/codec/byte-budget.ts";
 import type { Address } from "../../../core/ports/net.ts";
+import type { Bytes } from "../../../core/types/bytes.ts";
 import type { FairSemaphore } from "../../../core/types/fair-semaphore.ts";
 import type { Client } from "./http-connection.ts";
 
@@ -11,8 +12,36 @@ const requestBytesMax = 268_435_456;
 /** HTTP needs no credentials to connect, so it leaves the rest of the slots to other ports. */
 const placesShareMax = 31 / 32;
 
+/**
+ * Most memory for the answers that one client has not read from its streams of HTTP/2. In HTTP/1.1,
+ * the limit of its connections bounds that.
+ */
+const unsentBytesMax = 134_217_728;
+
+/** Counts each body once, because the readers of one query share it. */
+class UnsentAnswers {
+  readonly #readers = new Map<Bytes, number>();
+  #bytes = 0;
+
+  /** Returns false if there is no room. Otherwise `release` must follow. One body always fits. */
+  hold(body: Bytes): boolean {
+    const readers = this.#readers.get(body) ?? 0;
+    if (readers === 0 && this.#bytes >= unsentBytesMax) return false;
+    if (readers === 0) this.#bytes += body.length;
+    this.#readers.set(body, readers + 1);
+    return true;
+  }
+
+  release(body: Bytes): void {
+    const readers = (this.#readers.get(body) as number) - 1;
+    if (readers > 0) this.#readers.set(body, readers);
+    else if (this.#readers.delete(body)) this.#bytes -= body.length;
+  }
+}
+
 /** A connection's part in what its client has. */
 export interface AdmittedClient extends Client {
+  readonly unsent: UnsentAnswers;
   /** Must be called once, when the connection has ended. */
   left(): void;
 }
@@ -25,6 +54,7 @@ interface SharedSlots extends Pick<FairSemaphore, "take" | "leave"> {
 interface Usage {
   connections: number;
   readonly allowance: ByteAllowance;
+  readonly unsent: UnsentAnswers;
 }
 
 /**
@@ -48,13 +78,13 @@ export class Clients {
    */
   admit(address: Address, connectionsMax: number): AdmittedClient | undefined {
     const { host } = address;
-    const usage = this.#usages.get(host) ?? { connections: 0, allowance: this.#budget.share() };
+    const usage = this.#usages.get(host) ?? { connections: 0, allowance: this.#budget.share(), unsent: new UnsentAnswers() };
     const isFull = this.#connections >= placesShareMax * this.#admission.placesMax;
     if (isFull || (host !== "" && usage.connections >= connectionsMax) || !this.#admission.take(host)) return undefined;
     usage.connections++;
     this.#connections++;
     this.#usages.set(host, usage);
-    return { address, allowance: usage.allowance, left: () => this.#left(host, usage) };
+    return { address, allowance: usage.allowance, unsent: usage.unsent, left: () => this.#left(host, usage) };
   }
 
   #left(host: string, usage: Usage): void {

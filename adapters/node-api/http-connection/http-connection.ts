@@ -36,6 +36,20 @@ export interface ConnectionOwner {
   readonly batches: Batches;
 }
 
+/** A connection or a stream, as the server sees it when it checks the time limits. */
+export interface Timed {
+  /**
+   * Each state has its own time limit. "head" and "body": the rest of a request that has begun.
+   * "write": the client must read. "end": everything has been said, and the client must close.
+   */
+  readonly waitsFor: "request" | "head" | "body" | "answer" | "write" | "end";
+  /** When that began. */
+  since: Millis;
+  /** Accepts no further requests after the current ones. */
+  closeSoon?(): void;
+  destroy(): void;
+}
+
 /** The other end of a connection. */
 export interface Client {
   readonly address: Address;
@@ -57,9 +71,9 @@ export interface Client {
  *
  *   grammar.ts   the parser of heads       body.ts, chunks.ts   bodies that come in pieces
  *   head.ts      a head and its headers    response.ts          the bytes of answers
- *   fetch.ts     web-standard handlers
+ *   fetch.ts     web-standard handlers     exchange.ts          the same for a stream of HTTP/2
  */
-export class HttpConnection implements BodySource, BatchMember {
+export class HttpConnection implements BodySource, BatchMember, Timed {
   readonly #owner: ConnectionOwner;
   readonly #socket: Socket;
   readonly #client: Client;
@@ -87,9 +101,6 @@ export class HttpConnection implements BodySource, BatchMember {
   #held: readonly Bytes[] | undefined;
   /** A part of the current answer has been sent. */
   #isStreaming = false;
-  /**
-   * When the connection started what it is doing now. The owner compares this with the time limits.
-   */
   since: Millis;
 
   constructor(owner: ConnectionOwner, socket: Socket, client: Client) {
@@ -103,12 +114,7 @@ export class HttpConnection implements BodySource, BatchMember {
     socket.on("drain", this.#onDrain);
   }
 
-  /**
-   * Tells what the connection is waiting for. Each state has its own time limit. "head" and "body":
-   * the rest of a request that has begun. "write": the client must read. "end": everything has been
-   * said, and the client must close.
-   */
-  get waitsFor(): "request" | "head" | "body" | "answer" | "write" | "end" {
+  get waitsFor(): Timed["waitsFor"] {
     if (this.#blocked) return "write";
     // The last answer may take as long to be read as any other.
     if (this.#closing && this.#request === undefined) return this.#flushed ? "end" : "write";
@@ -117,7 +123,6 @@ export class HttpConnection implements BodySource, BatchMember {
     return this.#unread.length > 0 ? "head" : "request";
   }
 
-  /** Accepts no further requests after the current one. */
   closeSoon(): void {
     this.work();
     if (this.#request === undefined) this.#end();
@@ -483,22 +488,22 @@ export class HttpConnection implements BodySource, BatchMember {
 }
 
 /** The answer to a request that is about the server itself, and not about one of its paths. */
-function answerOfServer({ target }: RequestHead): DirectResponse | undefined {
+export function answerOfServer({ target }: RequestHead): DirectResponse | undefined {
   if (target.startsWith("/")) return undefined;
   return target === "*" ? { status: 200, headers: [], body: emptyBytes } : notAProxy;
 }
 
 /** Why the rest of a request cannot be read. */
-function refusalFor(error: unknown): ParseFailure {
+export function refusalFor(error: unknown): ParseFailure {
   if (!(error instanceof AgentError)) throw error;
   return error.code === "rate-limited" ? refusal(429, error.message) : refusal(400, error.message);
 }
 
-const plainText = ["Content-Type", "text/plain; charset=utf-8"];
+export const plainText: readonly string[] = ["Content-Type", "text/plain; charset=utf-8"];
 /** Consul's answer to CONNECT. */
 const notAProxy: DirectResponse = {
   status: 404,
   headers: [...plainText, "X-Content-Type-Options", "nosniff"],
   body: utf8("404 page not found\n"),
 };
-const internalError: DirectResponse = { status: 500, headers: plainText, body: utf8("Internal Server Error") };
+export const internalError: DirectResponse = { status: 500, headers: plainText, body: utf8("Internal Server Error") };

@@ -1,0 +1,208 @@
+/**
+ * A stream of HTTP/2. Its request meets the grammar, the limits and the handlers of HTTP/1.1.
+ *
+ *   stream ──headers──► a head as in HTTP/1.1 ──grammar.ts──► IncomingRequest ──► `direct` or `fetch`
+ *          ──data─────► body.ts ──────────────────────────────┘
+ */
+import type { DirectResponse } from "../../../core/ports/http.ts";
+import type { Http2Headers, Http2ServerStream } from "../../../core/ports/http2.ts";
+import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
+import { unlessCancelled } from "../../../core/types/cancel.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+import { isBodiless } from "../../shared/http-status.ts";
+import { type BodySource, type Framing, RequestBody } from "./body.ts";
+import type { AdmittedClient } from "./clients.ts";
+import type { FetchAnswer, PiecesReader } from "./fetch.ts";
+import { type ParseFailure, readHead, refusal } from "./grammar.ts";
+import { headerIn, type RequestHead } from "./head.ts";
+import { answerOfServer, type ConnectionOwner, internalError, plainText, refusalFor, type Timed } from "./http-connection.ts";
+import { IncomingRequest } from "./request.ts";
+
+/** These are about a connection of HTTP/1.1, and must not be sent in HTTP/2. */
+const hopByHop: ReadonlySet<string> = new Set(["connection", "keep-alive", "proxy-connection", "transfer-encoding", "upgrade"]);
+
+const tooMuchUnread = refusal(429, "this client has not read its earlier answers");
+
+/** One request and its answer. */
+export class Exchange implements BodySource, Timed {
+  since: Millis;
+  /** The handler has asked for "Connection: close". */
+  closesConnection = false;
+  readonly #owner: ConnectionOwner;
+  readonly #stream: Http2ServerStream;
+  readonly #client: AdmittedClient;
+  /** The body while it is arriving. */
+  #body: RequestBody | undefined;
+  #whenWanted: (() => void) | undefined;
+  #isAnswering = false;
+  #isWriting = false;
+
+  constructor(owner: ConnectionOwner, stream: Http2ServerStream, client: AdmittedClient) {
+    this.#owner = owner;
+    this.#stream = stream;
+    this.#client = client;
+    this.since = owner.now();
+  }
+
+  get waitsFor(): Timed["waitsFor"] {
+    return this.#isWriting ? "write" : this.#body === undefined ? "answer" : "body";
+  }
+
+  destroy(): void {
+    this.#stream.reset();
+  }
+
+  sayContinue(): void {
+    this.#stream.sayContinue();
+  }
+
+  flowChanged(): void {
+    this.#whenWanted?.();
+  }
+
+  /** Resolves when the handler has ended, and its answer is sent or the client is gone. */
+  async run(): Promise<void> {
+    const { allowance } = this.#client;
+    const head = headOf(this.#stream.headers, this.#owner.headerBytesMax);
+    if ("reason" in head) return this.refuse(head);
+    // A few compressed bytes can stand for long headers.
+    if (!allowance.take(head.length)) return this.refuse(refusal(429, "too many requests are held at once"));
+    const request = new IncomingRequest(head, this.#client.address, this.#bodyOf(head));
+    this.#stream.cancel.addEventListener("abort", () => request.clientGone());
+    try {
+      const answer = await this.#ask(head, request).catch((error: unknown) => this.#failure(error));
+      const whole = answer.body instanceof Uint8Array ? answer.body : undefined;
+      if (whole === undefined) await this.#send(answer, head.method === "HEAD");
+      else if (!this.#client.unsent.hold(whole)) await this.refuse(tooMuchUnread);
+      else await this.#send(answer, head.method === "HEAD").finally(() => this.#client.unsent.release(whole));
+    } catch (error) {
+      this.#failure(error);
+    } finally {
+      request.release();
+      allowance.give(head.length);
+    }
+  }
+
+  refuse({ status, body }: Omit<ParseFailure, "reason">): Promise<void> {
+    return this.#send({ status, headers: plainText, body: utf8(body) }, false);
+  }
+
+  async #ask(head: RequestHead, request: IncomingRequest): Promise<FetchAnswer> {
+    const direct = await (answerOfServer(head) ?? this.#owner.direct(request));
+    if (direct === undefined) return this.#owner.fetch(request);
+    return direct.stream === undefined ? direct : { ...direct, body: direct.stream.getReader() };
+  }
+
+  #failure(error: unknown): DirectResponse {
+    if (!this.#stream.cancel.aborted) this.#owner.failed(error);
+    return internalError;
+  }
+
+  #bodyOf(head: RequestHead): Bytes | RequestBody {
+    if (!this.#stream.hasBody) return emptyBytes;
+    const framing = new StreamFraming();
+    const body = new RequestBody(head, this.#client.allowance, this, framing);
+    this.#body = body;
+    // A refusal ends the stream, and that ends the handler.
+    this.#receive(body, framing, head)
+      .catch((error: unknown) => (this.#stream.cancel.aborted ? undefined : this.refuse(refusalFor(error))))
+      .catch(() => this.destroy());
+    return body;
+  }
+
+  async #receive(body: RequestBody, framing: StreamFraming, head: RequestHead): Promise<void> {
+    const stream = this.#stream;
+    for (let bytes = await stream.read(); bytes !== undefined; bytes = await stream.read()) {
+      body.arrived(bytes);
+      while (body.isFull)
+        await unlessCancelled(
+          new Promise<void>((resolve) => {
+            this.#whenWanted = resolve;
+          }),
+          stream.cancel,
+        );
+    }
+    const isStated = headerIn(head.lines, "content-length") !== undefined;
+    if (isStated && framing.length !== head.contentLength) return this.destroy();
+    framing.ended = true;
+    body.arrived(emptyBytes);
+    this.#body = undefined;
+  }
+
+  async #send({ status, headers, body, closes }: FetchAnswer, isHead: boolean): Promise<void> {
+    const stream = this.#stream;
+    const isWhole = body instanceof Uint8Array;
+    const isFirst = !this.#isAnswering;
+    const hasBody = isFirst && !isHead && !isBodiless(status) && !(isWhole && body.length === 0);
+    if (!isWhole && !hasBody) await body.cancel();
+    if (!isFirst) return;
+    this.#isAnswering = true;
+    this.closesConnection = closes === true;
+    const length = isWhole && !isBodiless(status) ? ["content-length", String(body.length)] : [];
+    stream.respond([":status", String(status), ...endToEnd(headers), ...length], hasBody ? "body" : "nothing");
+    if (hasBody) await (isWhole ? this.#written(stream.write(body)) : this.#sendPieces(body));
+    await this.#written(stream.end());
+  }
+
+  async #sendPieces(body: PiecesReader): Promise<void> {
+    const stream = this.#stream;
+    const { unsent } = this.#client;
+    try {
+      for (;;) {
+        const { value: piece } = await unlessCancelled(body.read(), stream.cancel);
+        if (piece === undefined) return;
+        if (unsent.hold(piece)) await this.#written(stream.write(piece)).finally(() => unsent.release(piece));
+        else this.destroy();
+        if (this.#owner.turns.over) await this.#owner.turns.next();
+      }
+    } finally {
+      if (stream.cancel.aborted) await body.cancel();
+    }
+  }
+
+  async #written(writing: Promise<void>): Promise<void> {
+    this.#isWriting = true;
+    this.since = this.#owner.now();
+    await writing;
+    this.#isWriting = false;
+  }
+}
+
+/** The body of a stream has no framing of its own. It ends when the stream says so. */
+class StreamFraming implements Framing {
+  ended = false;
+  length = 0;
+
+  read(bytes: Bytes, take: (data: Bytes) => void): number {
+    this.length += bytes.length;
+    if (bytes.length > 0) take(bytes);
+    return bytes.length;
+  }
+}
+
+/** Writes the headers as a head of HTTP/1.1, and reads that (RFC 9113, 8.2 and 8.3). */
+function headOf(headers: Http2Headers, bytesMax: number): RequestHead | ParseFailure {
+  const pseudo = new Map<string, string>();
+  let lines = "";
+  for (let at = 0; at < headers.length; at += 2) {
+    const [name, value] = [headers[at] as string, headers[at + 1] as string];
+    if (/[\r\n]/.test(value) || !/^:?[^\r\n:]+$/.test(name) || hopByHop.has(name)) return refusal(400, "invalid header");
+    if (name.startsWith(":")) pseudo.set(name, value);
+    else if (name !== "host" || !pseudo.has(":authority")) lines += `${name}: ${value}\r\n`;
+    if (lines.length > bytesMax) return refusal(431);
+  }
+  const authority = pseudo.get(":authority");
+  const first = `${pseudo.get(":method") ?? ""} ${pseudo.get(":path") ?? authority ?? ""} HTTP/1.1\r\n`;
+  const host = authority === undefined ? "" : `host: ${authority}\r\n`;
+  const head = readHead(Buffer.from(`${first}${host}${lines}\r\n`, "latin1"), 0, bytesMax);
+  return head === "incomplete" ? refusal(400) : head;
+}
+
+function endToEnd(headers: readonly string[]): string[] {
+  const kept: string[] = [];
+  for (let at = 0; at < headers.length; at += 2) {
+    const name = (headers[at] as string).toLowerCase();
+    if (!hopByHop.has(name)) kept.push(name, headers[at + 1] as string);
+  }
+  return kept;
+}

@@ -1,0 +1,210 @@
+/**
+ * `Http2` over node:http2, which all three runtimes can run on any duplex stream.
+ *
+ *   connection ──► FrameMeter ──a few frames at a time──► node:http2 ──► streams
+ *              ◄──────────────────────────────────────────┘
+ *
+ * The runtimes differ in the floods that they resist, and none of them gives way to other work. So
+ * the bounds are here and in http2-meter.ts, and are the same everywhere.
+ */
+import type { ClientHttp2Session, Http2Session as NodeSession, ServerHttp2Stream } from "node:http2";
+import type { Duplex } from "node:stream";
+import type { Clock } from "../../core/ports/clock.ts";
+import type { Http2, Http2Client, Http2ServeOptions, Http2Session } from "../../core/ports/http2.ts";
+import type { ByteStream } from "../../core/ports/streams.ts";
+import { SharedTurns } from "../../core/time/turns.ts";
+import { withTimeout } from "../../core/time/with-timeout.ts";
+import type { Bytes } from "../../core/types/bytes.ts";
+import { AgentError, messageOf } from "../../core/types/errors.ts";
+import type { Millis } from "../../core/types/ids.ts";
+import { builtin } from "./builtin.ts";
+import { FrameMeter, resetsOf } from "./http2-meter.ts";
+import { headersObject, NodeStream, ServerStream } from "./http2-stream.ts";
+
+const http2 = builtin<typeof import("node:http2")>("node:http2");
+const nodeStream = builtin<typeof import("node:stream")>("node:stream");
+
+/** The runtime refuses streams beyond this, and counts the unsent pieces of answers in it. */
+const sessionMegabytesMax = 512;
+const headersMax = 1024;
+/** The time in which a peer can read the last frames, before its connection is closed. */
+const lingerTimeout: Millis = 1_000;
+
+export function createHttp2(clock: Clock): Http2 {
+  const turns = new SharedTurns(clock);
+  return {
+    serve: (connection, options) => new ServerSession(connection, options, clock, turns),
+    connect: (connection) => new ClientSession(connection, clock, turns),
+  };
+}
+
+class ServerSession implements Http2Session {
+  readonly closed: Promise<Error | undefined>;
+  readonly #link: Link<NodeSession>;
+  readonly #options: Http2ServeOptions;
+  /** Answers go on for a moment after their streams were reset. */
+  #answering = 0;
+
+  constructor(connection: ByteStream, options: Http2ServeOptions, clock: Clock, turns: SharedTurns) {
+    const { streamsMax, headerBytesMax } = options;
+    const resets = resetsOf(streamsMax);
+    const settings = {
+      settings: { maxConcurrentStreams: streamsMax, maxHeaderListSize: headerBytesMax },
+      maxHeaderListPairs: headersMax,
+      maxSessionMemory: sessionMegabytesMax,
+      streamResetBurst: resets.burst,
+      streamResetRate: resets.perSecond,
+    };
+    const meter = new FrameMeter(clock, options, (reason) => this.#link.fail(reason));
+    this.#options = options;
+    this.#link = new Link(connection, { clock, turns, meter }, (duplex) => http2().performServerHandshake(duplex, settings));
+    this.#link.session.on("stream", (stream: ServerHttp2Stream, _headers: unknown, flags: number, raw: string[]) => {
+      void this.#answer(new ServerStream(stream, raw, (flags & http2().constants.NGHTTP2_FLAG_END_STREAM) === 0));
+    });
+    this.closed = this.#link.closed;
+  }
+
+  close(): void {
+    this.#link.session.close();
+  }
+
+  /** A client must not start more work by resetting the streams that count (CVE-2023-44487). */
+  async #answer(stream: ServerStream): Promise<void> {
+    this.#link.adopt(stream);
+    const { streamsMax, headerBytesMax } = this.#options;
+    const { NGHTTP2_REFUSED_STREAM, NGHTTP2_ENHANCE_YOUR_CALM } = http2().constants;
+    // A runtime may apply its settings only when the client has acknowledged them.
+    if (stream.headers.reduce((sum, text) => sum + text.length, 0) > headerBytesMax)
+      return stream.reset(NGHTTP2_ENHANCE_YOUR_CALM);
+    if (this.#answering >= 2 * streamsMax) return stream.reset(NGHTTP2_REFUSED_STREAM);
+    this.#answering++;
+    // The client learns of a failure by the reset.
+    await this.#options.answer(stream).catch(() => {});
+    this.#answering--;
+    stream.reset();
+  }
+}
+
+class ClientSession implements Http2Client {
+  readonly closed: Promise<Error | undefined>;
+  readonly #link: Link<ClientHttp2Session>;
+
+  constructor(connection: ByteStream, clock: Clock, turns: SharedTurns) {
+    this.#link = new Link(connection, { clock, turns }, (duplex) =>
+      http2().connect("http://localhost", { createConnection: () => duplex, settings: { enablePush: false } }),
+    );
+    this.closed = this.#link.closed;
+  }
+
+  request(headers: readonly string[], body: Bytes): NodeStream {
+    const { session } = this.#link;
+    if (session.closed || session.destroyed)
+      throw new AgentError("connection-closed", { message: "http2: the session has ended" });
+    const sent = session.request(headersObject(headers), { endStream: false });
+    const stream = new NodeStream(sent, []);
+    for (const event of ["response", "trailers"])
+      sent.on(event, (received: object) => stream.headers.push(...Object.entries(received).flat().map(String)));
+    this.#link.adopt(stream);
+    sent.end(body);
+    return stream;
+  }
+
+  close(): void {
+    this.#link.session.close();
+  }
+}
+
+interface Pacing {
+  readonly clock: Clock;
+  readonly turns: SharedTurns;
+  /** Only a server has one. */
+  readonly meter?: FrameMeter;
+}
+
+/** Moves bytes between a connection and a session of the runtime, and ends them together. */
+class Link<Session extends NodeSession> {
+  readonly session: Session;
+  readonly closed: Promise<Error | undefined>;
+  readonly #connection: ByteStream;
+  readonly #pacing: Pacing;
+  readonly #duplex: Duplex;
+  readonly #streams = new Set<NodeStream | ServerStream>();
+  #fault: Error | undefined;
+  #isEnding = false;
+  /** Settles when the peer has read what was written. */
+  #drained: Promise<void> | undefined;
+
+  constructor(connection: ByteStream, pacing: Pacing, open: (duplex: Duplex) => Session) {
+    this.#connection = connection;
+    this.#pacing = pacing;
+    this.#duplex = new (nodeStream().Duplex)({
+      read() {},
+      writev: (pieces, done) => this.#write(Buffer.concat(pieces.map(({ chunk }) => chunk as Bytes)), done),
+      write: (chunk: Bytes, _encoding, done) => this.#write(chunk, done),
+    });
+    this.#duplex.on("error", () => {}); // the session reports it
+    for (const event of ["finish", "close"]) this.#duplex.on(event, () => void this.#end());
+    this.session = open(this.#duplex);
+    this.session.on("error", (error) => this.fail(messageOf(error)));
+    this.closed = this.#run();
+  }
+
+  adopt(stream: NodeStream | ServerStream): void {
+    this.#streams.add(stream);
+    stream.cancel.addEventListener("abort", () => this.#streams.delete(stream));
+  }
+
+  /** Ends the session, because the peer has broken a rule. */
+  fail(reason: string): void {
+    if (this.#isEnding) return;
+    this.#fault ??= new AgentError("connection-closed", { message: `http2: ${reason}` });
+    this.session.destroy();
+    void this.#end();
+  }
+
+  #write(bytes: Bytes, done: () => void): void {
+    if (this.#connection.write(bytes)) done();
+    // The next read reports a failure.
+    else this.#drained = this.#connection.drained().then(done, () => done());
+  }
+
+  async #run(): Promise<Error | undefined> {
+    const { meter, turns } = this.#pacing;
+    try {
+      for (let bytes = await this.#connection.read(); bytes !== undefined; bytes = await this.#connection.read())
+        for (let at = 0; at < bytes.length && !this.#isEnding; ) {
+          const length = meter?.take(bytes, at) ?? bytes.length;
+          if (!this.#isEnding) this.#duplex.push(bytes.subarray(at, at + length));
+          at += length;
+          // A client that does not read must not make answers to its pings pile up.
+          if (meter !== undefined) await this.#drained;
+          if (turns.over) await turns.next();
+        }
+      // The session gets a turn for the last bytes.
+      await turns.next();
+    } catch {
+      // A broken connection ends the session like a closed one.
+    }
+    this.#isEnding = true;
+    meter?.stop();
+    for (const stream of this.#streams) stream.lost();
+    this.session.destroy();
+    this.#duplex.destroy();
+    this.#connection.abort(closed());
+    return this.#fault;
+  }
+
+  /** Closing at once could reset the connection before the peer has read why. */
+  async #end(): Promise<void> {
+    if (this.#isEnding) return;
+    this.#isEnding = true;
+    const { clock, turns } = this.#pacing;
+    await turns.next();
+    const finished = this.#connection.closeWrite().then(() => this.closed);
+    await withTimeout(clock, lingerTimeout, finished).catch(() => this.#connection.abort(closed()));
+  }
+}
+
+function closed(): AgentError {
+  return new AgentError("closed", { message: "use of closed network connection" });
+}

@@ -1,0 +1,194 @@
+/** HTTP/2 at a listener with TLS. tests/contract/http2.ts has the floods that the port resists. */
+import { Buffer } from "node:buffer";
+import { streamsPerConnectionMax } from "../../adapters/node-api/http-server.ts";
+import type { DirectRequest, DirectResponse, HttpServeOptions } from "../../core/ports/http.ts";
+import type { Address } from "../../core/ports/net.ts";
+import { emptyBytes, text, utf8 } from "../../core/types/bytes.ts";
+import { tlsOptions } from "../contract/certificates.ts";
+import { readAll } from "../contract/streams.ts";
+import { ample, deferred, pattern } from "../contract/subject.ts";
+import { assert, describe, itWithCleanup as it, type Cleanup } from "../support/harness.ts";
+import { flag, frame, frameType, Http2Peer, requestFrame, word } from "../support/http2-peer.ts";
+import { createRuntime } from "../support/this-runtime.ts";
+
+const errors: string[] = [];
+const { httpServer, streams, tls, http2 } = createRuntime({ logLevel: "error", logSink: (line) => errors.push(line) });
+const put = { ":method": "PUT" };
+
+function plain(body: string | Uint8Array, status = 200): DirectResponse {
+  return { status, headers: ["X-Kind", "plain", "Connection", "keep-alive"], body: typeof body === "string" ? utf8(body) : body };
+}
+
+async function serving(test: Cleanup, options: Partial<HttpServeOptions>, connectionsMax = 100) {
+  const listener = await httpServer.serve({
+    at: { host: "127.0.0.1", port: 0 },
+    tls: () => tlsOptions("server"),
+    fetch: () => new Response("", { status: 404 }),
+    limits: { headerBytesMax: 4096, bodyBytesMax: 100, connectionsPerClientMax: () => connectionsMax },
+    ...options,
+  });
+  test.after(async () => {
+    await listener.close(0);
+    assert.deepEqual(errors.splice(0), []);
+  });
+  const connect = () => streams.connect(listener.local as Address, { timeout: ample });
+  const secure = async (protocols = ["h2", "http/1.1"]) =>
+    tls.wrap(await connect(), "client", { ...tlsOptions("client"), protocols, timeout: ample });
+  return { listener, connect, secure, peer: async () => new Http2Peer(await secure()) };
+}
+
+function cancelled({ cancel }: DirectRequest): Promise<void> {
+  return new Promise((resolve) => cancel.addEventListener("abort", resolve));
+}
+
+const ids = (count: number): number[] => Array.from({ length: count }, (_, at) => 2 * at + 1);
+
+describe("a request in HTTP/2", () => {
+  it("reaches the same handler as one in HTTP/1.1", async (test) => {
+    const direct = (request: DirectRequest) =>
+      plain(`${request.method} ${request.target} ${request.header("host")} ${request.header("x-a")} ${request.from.host}`);
+    const { peer, secure } = await serving(test, { direct });
+    const client = await peer();
+    client.send(requestFrame(1, { ":path": "/a?b=c", "x-a": "1" }), requestFrame(3, { ":method": "HEAD" }));
+    const { headers, body } = await client.answer(1);
+    assert.deepEqual([headers[":status"], headers["x-kind"], headers["content-length"]], ["200", "plain", `${body.length}`]);
+    assert.equal(text(body), "GET /a?b=c localhost 1 127.0.0.1");
+    const head = await client.answer(3);
+    assert.deepEqual([head.body.length, head.headers["content-length"]], [0, "36"]);
+    const old = await secure(["http/1.1"]);
+    old.write(utf8("GET /a?b=c HTTP/1.1\r\nHost: localhost\r\nX-A: 1\r\nConnection: close\r\n\r\n"));
+    assert.ok(text(await readAll(old)).endsWith(text(body)));
+  });
+
+  it("reaches a web-standard handler with its body and the client's certificate", async (test) => {
+    const fetch: HttpServeOptions["fetch"] = async (request, _from, peer) =>
+      new Response(`${request.url} ${await (request as Request).text()} ${peer?.isFrom(tlsOptions("server").caPem ?? [])}`);
+    const client = await (await serving(test, { fetch })).peer();
+    client.send(requestFrame(1, put, 0), frame(frameType.data, flag.endStream, 1, utf8("body")));
+    client.send(requestFrame(3, put, 0), frame(frameType.data, flag.endStream, 3, pattern(101)));
+    assert.equal(text((await client.answer(1)).body), "https://localhost/ body true");
+    assert.equal((await client.answer(3)).headers[":status"], "413");
+  });
+
+  it("may have a body of many windows, with or without a stated length", async (test) => {
+    const { secure } = await serving(test, { direct: async (request) => plain(await request.body(4_000_000)) });
+    const client = http2.connect(await secure());
+    for (const length of [[], ["content-length", "3000000"]]) {
+      const stream = client.request([":method", "PUT", ":path", "/", ...length], pattern(3_000_000));
+      assert.ok(Buffer.from(await readAll(stream)).equals(pattern(3_000_000)));
+    }
+  });
+
+  it("is asked for its body only if the handler wants it, and the length fits", async (test) => {
+    const direct = (request: DirectRequest) => request.body(10).then(plain, () => plain("", 413));
+    const client = await (await serving(test, { direct })).peer();
+    client.send(requestFrame(1, { ...put, expect: "100-continue", "content-length": "11" }, 0));
+    client.send(requestFrame(3, { ...put, expect: "100-continue", "content-length": "2" }, 0));
+    assert.equal((await client.answer(1)).headers[":status"], "413");
+    await client.until(() => client.stream(3).headers[":status"] === "100");
+    client.send(frame(frameType.data, flag.endStream, 3, utf8("ok")));
+    assert.equal(text((await client.answer(3)).body), "ok");
+  });
+
+  it("never shows a handler half a body", async (test) => {
+    const bodies: Promise<string>[] = [];
+    const direct = async (request: DirectRequest) => {
+      bodies.push(request.body(100).then(text, ({ code }) => code));
+      return plain(await (bodies.at(-1) as Promise<string>));
+    };
+    const client = await (await serving(test, { direct })).peer();
+    client.send(requestFrame(1, put, 0), frame(frameType.data, 0, 1, utf8("half")));
+    client.send(requestFrame(3, { ...put, "content-length": "8" }, 0));
+    await client.ping();
+    client.send(frame(frameType.reset, 0, 1, word(8)), frame(frameType.data, flag.endStream, 3, utf8("half")));
+    assert.deepEqual(await Promise.all(bodies), ["connection-closed", "connection-closed"]);
+  });
+
+  it("is refused if its headers are too long, or would be others in HTTP/1.1", async (test) => {
+    const { peer } = await serving(test, { direct: () => plain("reached") });
+    const outcome = async (headers: Record<string, string>): Promise<string | undefined> => {
+      const client = await peer();
+      client.send(requestFrame(1, headers));
+      return (await client.answer(1).catch(() => undefined))?.headers[":status"];
+    };
+    assert.equal(await outcome({ "x-a": "a".repeat(5000) }), "431");
+    for (const headers of [{ ":path": "/a b" }, { ":path": "a" }, { ":authority": "a b" }, { "transfer-encoding": "chunked" }])
+      assert.ok([undefined, "400"].includes(await outcome(headers)), JSON.stringify(headers));
+  });
+
+  it("cannot add a header by a line break in another", async (test) => {
+    const seen: unknown[] = [];
+    const { peer } = await serving(test, { direct: (request) => plain(`${seen.push(request.header("x-b"))}`) });
+    const client = await peer();
+    client.send(requestFrame(1, { "x-a": "1\r\nx-b: 2" }));
+    await client.answer(1).catch(() => {});
+    assert.ok(!seen.includes("2"));
+  });
+});
+
+describe("the streams of a connection", () => {
+  it("wait together, and each is cancelled by itself", async (test) => {
+    const waiting: DirectRequest[] = [];
+    const released = deferred<DirectResponse>();
+    const direct = (request: DirectRequest) => (waiting.push(request) > 0 ? released.promise : undefined);
+    const client = await (await serving(test, { direct }, 1)).peer();
+    client.send(...ids(streamsPerConnectionMax).map((id) => requestFrame(id)));
+    await client.ping();
+    assert.equal(waiting.length, streamsPerConnectionMax);
+    const gone = cancelled(waiting[0] as DirectRequest);
+    client.send(frame(frameType.reset, 0, 1, word(8)));
+    await gone;
+    assert.equal(waiting.filter(({ cancel }) => cancel.aborted).length, 1);
+    released.resolve(plain("at last"));
+    assert.equal(text((await client.answer(2 * streamsPerConnectionMax - 1)).body), "at last");
+  });
+
+  it("carry an answer in pieces, whose source is cancelled with its stream", async (test) => {
+    const isCancelled = deferred<void>();
+    const source = new ReadableStream({ start: (queue) => queue.enqueue(utf8("first")), cancel: () => isCancelled.resolve() });
+    const client = await (await serving(test, { direct: () => ({ ...plain(emptyBytes), stream: source }) })).peer();
+    client.send(requestFrame(1));
+    await client.until(() => text(client.stream(1).body) === "first");
+    client.send(frame(frameType.reset, 0, 1, word(8)));
+    await isCancelled.promise;
+  });
+
+  it("get a 429 while their client leaves too many different answers unread", async (test) => {
+    const memory = new Uint8Array(50_000_000);
+    const direct = ({ target }: DirectRequest) => plain(target === "/shared" ? memory : memory.subarray(1));
+    const client = await (await serving(test, { direct })).peer();
+    client.send(...ids(8).map((id) => requestFrame(id, { ":path": id < 10 ? "/shared" : "/own" })));
+    const statuses = () => ids(8).map((id) => client.stream(id).headers[":status"]);
+    await client.until(() => !statuses().includes(undefined));
+    assert.deepEqual(statuses(), [...Array(7).fill("200"), "429"]);
+  });
+
+  it("are answered before the listener has closed", async (test) => {
+    const released = deferred<DirectResponse>();
+    const { peer, listener } = await serving(test, { direct: () => released.promise });
+    const client = await peer();
+    client.send(requestFrame(1));
+    await client.ping();
+    const closed = listener.close(ample);
+    await client.until(() => client.frames.some(({ type }) => type === frameType.goAway));
+    released.resolve(plain("last"));
+    assert.equal(text((await client.answer(1)).body), "last");
+    await closed;
+  });
+});
+
+describe("a client beyond its limit of connections", () => {
+  it("gets the 429 under TLS", async (test) => {
+    const { peer, secure } = await serving(test, {}, 1);
+    await (await peer()).ping();
+    const second = await secure();
+    second.write(utf8("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"));
+    assert.match(text(await readAll(second)), /^HTTP\/1.1 429 .*too many concurrent connections/s);
+  });
+
+  it("has only a few handshakes under way for that", async (test) => {
+    const { connect } = await serving(test, { tls: () => ({ ...tlsOptions("server"), timeout: 10 * ample }) }, 1);
+    for (let silent = 0; silent < 1 + 64; silent++) await connect();
+    assert.equal(await (await connect()).read().catch(() => undefined), undefined);
+  });
+});
