@@ -69,7 +69,10 @@ module.exports = {
     rule(
       "these plugins use only the public interface",
       { path: inOptional },
-      { pathNot: "^plugins/$1/|^core/plugin/mod[.]ts$|^(core/agent|plugins/http)/extension[.]ts$|node_modules/|^jose/" },
+      {
+        pathNot:
+          "^plugins/$1/|^core/plugin/mod[.]ts$|^(core/agent|plugins/http)/extension[.]ts$|node_modules/|^(jose|@bufbuild)/",
+      },
     ),
     rule(
       "only the presets import an optional plugin",

@@ -6,6 +6,7 @@ import type { AnyPlugin } from "../../core/plugin/host.ts";
 import { autoJoinPlugin } from "../../plugins/auto-join/plugin.ts";
 import { dnsPlugin } from "../../plugins/dns/plugin.ts";
 import { execPlugin } from "../../plugins/exec/plugin.ts";
+import { grpcPlugin } from "../../plugins/grpc/plugin.ts";
 import { httpPlugin } from "../../plugins/http/plugin.ts";
 import { openapiPlugin } from "../../plugins/openapi/plugin.ts";
 import { telemetryPlugin } from "../../plugins/telemetry/plugin.ts";
@@ -20,6 +21,7 @@ import { network } from "../../core/agent/network.ts";
 export const full: readonly AnyPlugin[] = [
   telemetryPlugin,
   ...features,
+  grpcPlugin,
   dnsPlugin,
   httpPlugin,
   openapiPlugin,
@@ -29,7 +31,7 @@ export const full: readonly AnyPlugin[] = [
   autoJoinPlugin,
 ];
 
-const needsSockets = ({ name }: AnyPlugin): boolean => ["telemetry", "dns", "auto-join"].includes(name);
+const needsSockets = ({ name }: AnyPlugin): boolean => ["telemetry", "grpc", "dns", "auto-join"].includes(name);
 
 /** `createAgent`. */
 export const embedded: Omit<Preset, "createRuntime"> = {

@@ -20,7 +20,7 @@ export { callBytesMax, type CallOutcome } from "../serf/calls.ts";
 
 // RPC: MessagePack, and the structs that methods share.
 export { Fields } from "../codec/fields.ts";
-export { decode, type Encodable, encode, encodeList, Float, Malformed, type Value } from "../codec/msgpack.ts";
+export { decode, depthMax, type Encodable, encode, encodeList, Float, Malformed, type Value } from "../codec/msgpack.ts";
 export { decodeQueryMeta, decodeQueryOptions, encodeQueryMeta, requestDatacenter } from "../endpoints/wire/query-options.ts";
 export { decodeCheckedInstance, decodeIndexed, encodeCheckedInstance } from "../endpoints/wire/records.ts";
 export {
@@ -38,6 +38,8 @@ export { Catalog } from "../catalog/catalog.ts";
 export type { Field, FieldTable } from "../catalog/filter/filter-fields.ts";
 export { compileFilter, type Predicate, serverPrefix } from "../catalog/filter/filter.ts";
 export { idFault, idLookupFault } from "../catalog/model/uuid.ts";
+export type { Effect } from "../catalog/model/changes.ts";
+export { connectName } from "../catalog/tables/tables.ts";
 export { foldedKey } from "../catalog/tables/table.ts";
 export { topics, type Unwatch } from "../catalog/tables/watch.ts";
 

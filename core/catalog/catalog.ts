@@ -34,11 +34,12 @@ import { AgentError, assert } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { applyAcl } from "./apply/acl.ts";
 import { setAutopilot } from "./apply/autopilot.ts";
-import type { Retention } from "./model/changes.ts";
+import type { Effect, Retention } from "./model/changes.ts";
 import type { Command, CommandResult, RestoreCommand } from "./model/commands.ts";
 import { updateCoordinates } from "./apply/coordinates.ts";
 import type { RemovalLog } from "./tables/removal-log.ts";
 import { evaluate, evaluateLong, isLong } from "./query/definitions.ts";
+import { type InstanceLookup, instanceLookup } from "./query/instances.ts";
 import { refusalOf } from "./apply/command-limits.ts";
 import { growsState } from "./apply/growth.ts";
 import { applyJoinCode } from "./apply/join-codes.ts";
@@ -93,6 +94,12 @@ export class Catalog {
   /** Call `watches.flush()` after each batch of `apply`. */
   readonly watches: Watches = new Watches();
   readonly rows: Rows = rowsOf(() => this.#tables);
+  readonly instances: InstanceLookup = instanceLookup(() => this.#tables);
+  /**
+   * Each is called after each command that has changed records, whatever the retention of changes.
+   * It runs inside the state machine, so it must be quick, and must not throw.
+   */
+  readonly observers: Set<(effects: readonly Effect[]) => void> = new Set();
   #tables = new Tables(this.watches);
   /** Log index of the last command applied. */
   #logIndex: LogIndex = 0;
@@ -226,7 +233,9 @@ export class Catalog {
       if (error instanceof CommandRejected) return { kind: "rejected", message: error.message };
       throw error;
     } finally {
+      const { effects } = this.#tables;
       recordChanges(this.#tables, this.rows);
+      if (effects.length > 0) for (const observe of this.observers) observe(effects);
     }
   }
 

@@ -44,7 +44,10 @@ export function operatorHandlers(cluster: ClusterApi): readonly NamedHandler[] {
   ];
 }
 
-/** Asks the leader to let another server lead. "" lets the leader choose. */
+/**
+ * Asks the leader to let another server lead. "" lets the leader choose. Consul has this only in
+ * gRPC (plugins/grpc). Servers pass the request on with this method, also to other datacenters.
+ */
 export function transferLeaderCall(id: NodeId | undefined): Call<void> {
   return writeCall("Operator.TransferLeader", { ID: id ?? "" }, () => undefined);
 }

@@ -55,12 +55,12 @@ export type { Certificates, Credential, Names, Validity } from "../ports/certifi
 export { pause } from "../ports/clock.ts";
 
 // Cancellation and timeouts.
-export { CancelSource } from "../time/cancel-source.ts";
+export { abortWith, CancelSource } from "../time/cancel-source.ts";
 export { withTimeout } from "../time/with-timeout.ts";
-export { type Cancel, clientGone } from "../types/cancel.ts";
+export { type Cancel, clientGone, unlessCancelled } from "../types/cancel.ts";
 
 // Long work in short turns, so that other requests do not wait for it.
-export { inTurns, Turns } from "../time/turns.ts";
+export { inTurns, SharedTurns, Turns } from "../time/turns.ts";
 export { collected, filtered, sorted, type Steps, visitAll } from "../types/steps.ts";
 
 // Limits on the work and the memory that callers may cause.

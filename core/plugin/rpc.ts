@@ -5,7 +5,7 @@ import type { Consistency, ReadOptions, StoreApi } from "../api/store.ts";
 import type { Catalog } from "../catalog/catalog.ts";
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
 import type { Call, ListCall } from "../endpoints/dispatch/method.ts";
-import type { Address, FileStore } from "../ports/mod.ts";
+import type { Address, ByteStream, FileStore } from "../ports/mod.ts";
 import type { CallOutcome } from "../serf/calls.ts";
 import type { AgentTls } from "../tls/tls.ts";
 import type { Bytes } from "../types/bytes.ts";
@@ -79,6 +79,8 @@ export interface ClientContext {
   readonly tls: Pick<AgentTls, "adopt" | "trustAlso">;
   /** The server ports of the servers that gossip considers alive. */
   servers(): readonly Address[];
+  /** Opens a connection to a server, with TLS if that is configured. Write the first byte next. */
+  connect(): Promise<ByteStream>;
   /**
    * Calls a method with `allowsUnverifiedCallers`, on a TLS connection of its own that verifies the
    * server. It needs `ca_file` but no certificate, and does not wait for `dialPrerequisites`.

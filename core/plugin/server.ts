@@ -1,6 +1,8 @@
 /** The extension points of servers and of RPC. `proconsul/server` exports them. */
+import type { WriteOptions } from "../api/store.ts";
 import type { QueryKind } from "../catalog/model/queries.ts";
 import type { RpcNeeds } from "../endpoints/dispatch/needs.ts";
+import type { ByteStream } from "../ports/streams.ts";
 import type { RpcHandler } from "../rpc/server.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
@@ -30,6 +32,25 @@ export const rpcMethods: ExtensionPoint<RpcMethod> = {
     if (typeof needs !== "function" && !["open", "store", "inside"].includes(needs))
       throw new Error(`An RPC method's needs is "open", "store", "inside" or a function that returns permissions: ${name}`);
   },
+};
+
+/** A protocol on the server port. Its connections have passed the port's TLS and its limits. */
+export interface ServerProtocol {
+  /** One that the server does not use itself. */
+  readonly firstByte: number;
+  /** `connection` begins after that byte, and is closed when this has settled. */
+  readonly serve: (connection: ByteStream) => Promise<void>;
+}
+
+/** Adds a protocol to the server port. Client agents ignore this point. */
+export const serverProtocols: ExtensionPoint<ServerProtocol> = { name: "server.protocols" };
+
+/**
+ * A client agent uses the first extension to ask its servers for another leader. Without one, it
+ * calls a method that only Proconsul's servers have. Servers ignore this point.
+ */
+export const leadershipTransfers: ExtensionPoint<(id: string | undefined, where: WriteOptions) => Promise<void>> = {
+  name: "client.leadership-transfers",
 };
 
 /** Work that only the leader does. After a restore, `start` and `initialize` are called again. */

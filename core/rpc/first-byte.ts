@@ -21,6 +21,8 @@ export const firstByte = {
   gossip: 6,
   /** TLS without a client certificate, then msgpack-rpc. */
   tlsInsecure: 7,
+  /** HTTP/2 with gRPC, which agents of Consul 1.10 and later use. The plugin "grpc" serves it. */
+  grpc: 8,
   /**
    * Raft between Proconsul servers, in CBOR. The number is above those that Consul uses, and below
    * 22, the first byte of a TLS handshake.

@@ -5,7 +5,7 @@
  *                          ├─► yamux ──many streams──► calls, one at a time on each stream
  *                          ├─► TLS ──first byte──► …                      (if configured)
  *                          ├─► TLS, unverified ────► plain calls of a few methods
- *                          └─► a protocol that the agent adds (`upgrades`): Raft between our servers, snapshots
+ *                          └─► a protocol that the agent adds (`upgrades`): Raft between our servers, snapshots, gRPC
  */
 import { type ByteAllowance, ByteBudget, HeldBytes } from "../codec/byte-budget.ts";
 import { Fields } from "../codec/fields.ts";
@@ -424,6 +424,7 @@ const refusals: ReadonlyMap<number, string> = new Map([
   [firstByte.multiplex, "refused a connection: this multiplexing is no longer supported"],
   [firstByte.snapshot, "refused a snapshot connection: snapshots over this port are not supported"],
   [firstByte.gossip, "refused a connection: gossip over the RPC port is not supported"],
+  [firstByte.grpc, 'refused a gRPC connection: this server lacks the plugin "grpc"'],
   [firstByte.ownRaft, "refused a Raft connection: this server takes part in no Raft cluster"],
 ]);
 

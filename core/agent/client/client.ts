@@ -23,7 +23,7 @@ import { ClientCluster } from "./cluster.ts";
 import { ClientServers } from "./servers.ts";
 import { argsOf } from "../../endpoints/dispatch/method.ts";
 import type { ClientContext, Rpc } from "../../plugin/rpc.ts";
-import { dialPrerequisites } from "../../plugin/server.ts";
+import { dialPrerequisites, leadershipTransfers } from "../../plugin/server.ts";
 import { callOnce } from "../../rpc/client.ts";
 import { autopilotCall, clusterHealthCall, configureAutopilotCall } from "../../endpoints/autopilot.ts";
 import type { RoleCluster } from "../../api/cluster.ts";
@@ -82,7 +82,7 @@ export class Client implements Role {
     const fetch = (secret: string) => fetchGrants((call, where) => store.call(call, where), secret, config.datacenter);
     this.acl = config.acl.isEnabled ? roleAcl(new RemoteResolver({ ...runtime, config, fetch }), options.denials) : withoutAcls;
     this.store = store;
-    this.client = clientContext(options, plain, members);
+    this.client = { ...clientContext(options, plain, members), connect: () => servers.connect() };
     this.rpc = {
       acl: this.acl,
       store,
@@ -96,7 +96,8 @@ export class Client implements Role {
       health: (where) => store.call(clusterHealthCall, where),
     };
     this.snapshots = new RemoteArchives({ connect: () => servers.connect(), datacenter: config.datacenter });
-    this.#cluster = new ClientCluster({ clock, config, logger, members, servers });
+    const transfer = () => options.extensions(leadershipTransfers)[0];
+    this.#cluster = new ClientCluster({ clock, config, logger, members, servers, transfer });
     this.cluster = this.#cluster.api;
   }
 
@@ -149,7 +150,7 @@ export class Client implements Role {
 }
 
 /** `plain` are streams without TLS. */
-function clientContext(options: RoleOptions, plain: Streams, members: Members): ClientContext {
+function clientContext(options: RoleOptions, plain: Streams, members: Members): Omit<ClientContext, "connect"> {
   const { tls, runtime, config, onFullSyncNeeded } = options;
   const { datacenter } = config;
   const streams = tls.secured(plain, { datacenter, isUnverified: true });

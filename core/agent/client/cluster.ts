@@ -18,6 +18,7 @@ import { serverOf } from "../members/servers.ts";
 import type { ClientServers } from "./servers.ts";
 import { datacentersCall } from "../../endpoints/catalog.ts";
 import { datacenterMapsCall } from "../../endpoints/coordinate.ts";
+import type { WriteOptions } from "../../api/store.ts";
 import { raftServersCall, removeServerCall, transferLeaderCall } from "../../endpoints/operator.ts";
 import { leaderCall, peersCall } from "../../endpoints/status.ts";
 
@@ -27,6 +28,8 @@ export interface ClientClusterOptions {
   readonly logger: Logger;
   readonly members: Members;
   readonly servers: ClientServers;
+  /** Returns the extension of `leadershipTransfers`, if there is one. */
+  readonly transfer?: () => ((id: string | undefined, where: WriteOptions) => Promise<void>) | undefined;
 }
 
 export interface ClientClusterEvents {
@@ -75,7 +78,11 @@ export class ClientCluster {
       statusOf: (datacenter) => store.statusOf(datacenter),
       raftServers: (where) => store.call(raftServersCall, where),
       removeRaftServer: (id, where) => store.call(removeServerCall(id), where),
-      transferLeadership: (id, where) => store.call(transferLeaderCall(id), where),
+      transferLeadership(id, where = {}) {
+        // Consul's method cannot name a datacenter.
+        const isHere = (where.datacenter || options.config.datacenter) === options.config.datacenter;
+        return (isHere ? options.transfer?.()?.(id, where) : undefined) ?? store.call(transferLeaderCall(id), where);
+      },
     };
   }
 

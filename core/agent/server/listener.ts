@@ -4,6 +4,7 @@
  *   first byte ──► Consul's RPC: clients, other datacenters      core/endpoints
  *              ──► another server of the cluster                  core/peers
  *              ──► an archive to save or restore                  core/archive/stream.ts
+ *              ──► a protocol of a plugin                         plugins/grpc
  */
 import { permissionsTo } from "../../acl/operations.ts";
 import type { AclApi } from "../../api/acl.ts";
@@ -14,6 +15,7 @@ import { snapshotServer } from "../../archive/stream.ts";
 import { type AgentConfig, connectionsMax } from "../../config/config.ts";
 import { forwarding } from "../../endpoints/dispatch/remote-datacenter.ts";
 import type { Peers } from "../../peers/peers.ts";
+import type { ServerProtocol } from "../../plugin/server.ts";
 import type { ByteStream, Logger, Runtime } from "../../ports/mod.ts";
 import { firstByte } from "../../rpc/first-byte.ts";
 import { createRpcServer, type RpcHandler, type RpcServer } from "../../rpc/server.ts";
@@ -33,6 +35,7 @@ export interface ListenerOptions {
   readonly handlers: ReadonlyMap<string, RpcHandler>;
   /** Methods that a caller without a client certificate may use. */
   readonly unverifiedMethods: readonly string[];
+  readonly protocols: readonly ServerProtocol[];
   readonly datacenters: Datacenters;
   readonly acl: AclApi;
   readonly peers: Peers;
@@ -82,6 +85,7 @@ export function createListener(options: ListenerOptions): RpcServer {
     acceptor: options.tls.acceptor(),
     unverifiedMethods: options.unverifiedMethods,
     upgrades: new Map<number, (stream: ByteStream) => Promise<void>>([
+      ...options.protocols.map(({ firstByte, serve }) => [firstByte, serve] as const),
       [firstByte.ownRaft, (stream) => peers.accept(stream)],
       [firstByte.snapshot, snapshots],
     ]),

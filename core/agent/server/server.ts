@@ -28,7 +28,7 @@ import { leaveFault } from "./leave.ts";
 import type { ListenerOptions } from "./listener.ts";
 import { serverStats } from "./stats.ts";
 import type { ServerContext } from "../../plugin/rpc.ts";
-import { queryPrerequisites, rpcMethods } from "../../plugin/server.ts";
+import { queryPrerequisites, rpcMethods, serverProtocols } from "../../plugin/server.ts";
 import type { RpcServer } from "../../rpc/server.ts";
 import { ServerRpc } from "./rpc.ts";
 import { assembleServer, type ServerComponents } from "./assemble.ts";
@@ -149,6 +149,7 @@ export class Server implements Role {
       snapshots,
       handlers,
       unverifiedMethods,
+      protocols: extensions(serverProtocols),
     });
   }
 

@@ -59,6 +59,32 @@ export function checkedInstances(
   };
 }
 
+/** Finds single instances, for a reader that follows changes and must not read a whole service. */
+export interface InstanceLookup {
+  one(node: string, id: string): CheckedInstance | undefined;
+  onNode(node: string): readonly ServiceRecord[];
+  /** The rows from which `checkedInstances` makes its answer, and the index of that answer. */
+  of(selection: ServiceSelection): { readonly rows: readonly ServiceRecord[]; readonly index: LogIndex };
+  terminatingGateways(service: string): Gateways;
+}
+
+/** A restore replaces the tables, hence the function. */
+export function instanceLookup(tables: () => Tables): InstanceLookup {
+  return {
+    one(node, id) {
+      const service = tables().services.get(foldedKey(node, id));
+      const instance = service && withNode(tables(), service);
+      return instance && withChecks(tables(), instance);
+    },
+    onNode: (node) => tables().services.rows(foldedKey(node)),
+    of(selection) {
+      const found = find(tables(), selection);
+      return { rows: found.rows, index: indexOf(tables(), found, nodesServicesAndChecks).index };
+    },
+    terminatingGateways: (service) => gatewaysOf(tables(), service, gatewayKindOf.connect),
+  };
+}
+
 export function areInstancesLong(tables: Tables, query: ServiceSelection): boolean {
   if (query.through === undefined) return tables.services.exceeds(shortRowsMax, "name", foldedKey(query.service));
   return tables.services.size > shortRowsMax && find(tables, query).rows.length > shortRowsMax;

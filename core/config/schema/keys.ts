@@ -426,7 +426,7 @@ const laterRows: readonly Row[] = [
   ["raft_logstore.wal.segment_size_mb", "int", 0, "no", "unsupported"],
   ["reporting.license.enabled", "bool", false, "no", "idle"],
   ["reporting.snapshot_retention_time", "duration", none, "no", "idle"],
-  // Watches and blocking queries of this agent do not differ by their transport.
+  // Servers always stream, and the answers are the same either way.
   ["rpc.enable_streaming", "bool", true, "no", "idle"],
   ["server_rejoin_age_max", "duration", none, "no", "unsupported"],
   // The dot before a digit belongs to the name.

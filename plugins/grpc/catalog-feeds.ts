@@ -1,0 +1,152 @@
+/**
+ * Fills feeds from this server's catalog. The cost of a command depends on the instances that it
+ * changes, and not on the size of their services.
+ *
+ *   command ──effects──► the instances that may differ ──in turns──► read and encode ──► one update
+ */
+import { type Catalog, connectName, type Effect, foldedKey, type Unwatch } from "../../core/agent/extension.ts";
+import { type LogIndex, type ServiceRecord, type SharedTurns, sameData } from "../../core/plugin/mod.ts";
+import { type Feed, keyOf, queryOf, replaced, type Subject } from "./feed.ts";
+
+/** Names of an instance. */
+type Place = Pick<ServiceRecord, "node" | "id">;
+
+export class CatalogFeeds {
+  readonly #catalog: Catalog;
+  readonly #turns: SharedTurns;
+  /** By the route of the instances that they show. */
+  readonly #sources = new Map<string, Set<Source>>();
+
+  constructor(catalog: Catalog, turns: SharedTurns) {
+    this.#catalog = catalog;
+    this.#turns = turns;
+  }
+
+  /** Keeps `feed` current until it ends. */
+  fill(feed: Feed, subject: Subject): void {
+    const source = new Source(feed, this.#catalog, this.#turns);
+    let unwatch: Unwatch | undefined;
+    const follow = (isReplaced: boolean): void => {
+      if (isReplaced) feed.ended.abort(replaced);
+      if (feed.ended.aborted) return;
+      const gateways = subject.isMesh ? this.#catalog.instances.terminatingGateways(subject.service) : undefined;
+      unwatch?.();
+      unwatch = this.#catalog.watches.watch(gateways?.wakes ?? [], follow);
+      const linked = gateways?.entries.map(({ entry }) => routeOf("name", entry.Name)) ?? [];
+      const routes = [routeOf(subject.isMesh ? "mesh" : "name", subject.service), ...linked];
+      if (sameData(routes, source.routes)) return;
+      this.#route(source, routes);
+      source.readAll(subject);
+    };
+    feed.ended.addEventListener("abort", () => {
+      unwatch?.();
+      this.#route(source, []);
+    });
+    follow(false);
+  }
+
+  #route(source: Source, routes: readonly string[]): void {
+    for (const route of source.routes) {
+      const sources = this.#sources.get(route);
+      if (sources?.delete(source) && sources.size === 0) this.#sources.delete(route);
+    }
+    for (const route of routes) this.#sources.set(route, (this.#sources.get(route) ?? new Set()).add(source));
+    source.routes = routes;
+    if (this.#sources.size === 0) this.#catalog.observers.delete(this.#observe);
+    else this.#catalog.observers.add(this.#observe);
+  }
+
+  readonly #observe = (effects: readonly Effect[]): void => {
+    const { instances, rows } = this.#catalog;
+    // A command may change a thousand checks of one node.
+    const nodes = new Set<string>();
+    for (const effect of effects)
+      if (effect.kind === "service") for (const side of [effect.before, effect.after]) this.#touch(side);
+      else if (effect.kind === "node" && effect.after !== undefined) nodes.add(effect.after.node);
+      else if (effect.kind === "check" || effect.kind === "output")
+        for (const check of [effect.before, effect.after]) {
+          if (check?.serviceId === "") nodes.add(check.node);
+          else if (check !== undefined) this.#touch(rows.service(check.node, check.serviceId));
+        }
+    for (const node of nodes) for (const service of instances.onNode(node)) this.#touch(service);
+  };
+
+  #touch(service: ServiceRecord | undefined): void {
+    if (service === undefined) return;
+    for (const route of routesOf(service)) for (const source of this.#sources.get(route) ?? []) source.touch(service);
+  }
+}
+
+/** Reads the instances of one feed that may have changed. */
+class Source {
+  /** An instance belongs to the feed if it has one of these. */
+  routes: readonly string[] = [];
+  readonly #feed: Feed;
+  readonly #catalog: Catalog;
+  readonly #turns: SharedTurns;
+  /** Only a restore touches this topic. */
+  readonly #state: ReturnType<Catalog["watches"]["follow"]>;
+  readonly #touched = new Map<string, Place>();
+  /** Further instances to read, of which there may be too many to look at in one turn. */
+  #listed: Place[] = [];
+  #index: LogIndex = 0;
+  #isReading = false;
+
+  constructor(feed: Feed, catalog: Catalog, turns: SharedTurns) {
+    this.#feed = feed;
+    this.#catalog = catalog;
+    this.#turns = turns;
+    this.#state = catalog.watches.follow(["whole-state"]);
+    feed.ended.addEventListener("abort", () => this.#state.close());
+  }
+
+  touch(place: Place): void {
+    this.#touched.set(keyOf(place), place);
+    this.#readSoon(this.#catalog.lastIndex);
+  }
+
+  /** Called at the start, and when the gateways of the service are others. */
+  readAll(subject: Subject): void {
+    const { rows, index } = this.#catalog.instances.of(queryOf(subject));
+    this.#listed = [...this.#feed.known(), ...rows];
+    this.#readSoon(this.#index === 0 ? index : this.#catalog.lastIndex);
+  }
+
+  #readSoon(index: LogIndex): void {
+    this.#index = index;
+    if (this.#isReading) return;
+    this.#isReading = true;
+    this.#read().catch((error: unknown) => this.#feed.ended.abort(error));
+  }
+
+  /** Publishes only when nothing is left to read, so the feed shows a state that has existed. */
+  async #read(): Promise<void> {
+    const feed = this.#feed;
+    // The state machine finishes its batch first.
+    await this.#turns.next();
+    const touched = this.#touched.values();
+    while (!feed.ended.aborted && this.#listed.length + this.#touched.size > 0) {
+      const place = this.#listed.pop() ?? (touched.next().value as Place);
+      const key = keyOf(place);
+      this.#touched.delete(key);
+      const instance = this.#catalog.instances.one(place.node, place.id);
+      const belongs = instance !== undefined && routesOf(instance.service).some((route) => this.routes.includes(route));
+      feed.stage(key, belongs ? instance : undefined);
+      if (this.#turns.over) await this.#turns.next();
+    }
+    this.#isReading = false;
+    // A restore may have replaced the state meanwhile, and its watchers are told only later.
+    if (this.#state.changed) feed.ended.abort(replaced);
+    if (!feed.ended.aborted) feed.publish(this.#index);
+  }
+}
+
+/** A name under which feeds find instances: their own, or the one that they have in the mesh. */
+function routeOf(kind: "name" | "mesh", name: string): string {
+  return foldedKey(kind, name);
+}
+
+function routesOf(service: ServiceRecord): readonly string[] {
+  const [own, inMesh] = [routeOf("name", service.service), connectName(service)];
+  return inMesh === undefined ? [own] : [own, routeOf("mesh", inMesh)];
+}

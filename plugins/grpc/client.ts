@@ -1,0 +1,79 @@
+/** The calls of a client agent. */
+import { firstByte } from "../../core/agent/extension.ts";
+import {
+  AgentError,
+  abortWith,
+  type Bytes,
+  type ByteStream,
+  type Clock,
+  type ErrorCode,
+  failedWith,
+  type Http2,
+  type Http2Stream,
+  type Millis,
+  type WriteOptions,
+  withTimeout,
+} from "../../core/plugin/mod.ts";
+import { code, contentType, framed, headerIn, messagesOf, tokenHeader } from "./grpc.ts";
+
+export interface Dialer {
+  readonly http2: Http2;
+  readonly clock: Clock;
+  readonly connect: () => Promise<ByteStream>;
+}
+
+const answerBytesMax = 4096;
+const callTimeout: Millis = 30_000;
+
+/** Consul's servers tell errors apart only by their text. */
+const errorCodes: readonly (readonly [text: string, code: ErrorCode])[] = [
+  ["Permission denied", "permission-denied"],
+  ["ACL not found", "permission-denied"],
+  ["No cluster leader", "no-leader"],
+];
+
+/** Calls a method with one answer, on a connection of its own. Rejects with the server's text. */
+export async function callOnce(dialer: Dialer, path: string, request: Bytes, options: WriteOptions): Promise<Bytes> {
+  const { token = "", cancel } = options;
+  const connection = await dialer.connect();
+  const abort = abortWith(cancel, {
+    abort: () => connection.abort(new AgentError("cancelled", { message: "context canceled" })),
+  });
+  try {
+    connection.write(Uint8Array.of(firstByte.grpc));
+    const session = dialer.http2.connect(connection);
+    const headers = [":method", "POST", ":path", path, "content-type", contentType, "te", "trailers", tokenHeader, token];
+    const answer = answerOf(session.request(headers, framed(request)));
+    return await withTimeout(dialer.clock, callTimeout, answer, "The server did not answer in time");
+  } finally {
+    abort();
+  }
+}
+
+async function answerOf(stream: Http2Stream): Promise<Bytes> {
+  let answer: Bytes | undefined;
+  try {
+    for await (const message of messagesOf(stream, answerBytesMax)) answer = message;
+  } catch (error) {
+    // The status may have arrived before the end, and says more.
+    if (!failedWith(error, "connection-closed")) throw error;
+  }
+  const status = headerIn(stream.headers, "grpc-status");
+  if (status === String(code.ok) && answer !== undefined) return answer;
+  if (status === "")
+    throw new AgentError("connection-closed", {
+      message: "The server closed the connection without an answer. Older servers have no gRPC: send the request to a server",
+    });
+  const message = percentDecoded(headerIn(stream.headers, "grpc-message")) || `The server answered with the status ${status}`;
+  const known =
+    status === String(code.unimplemented) ? "unknown-method" : errorCodes.find(([text]) => message.includes(text))?.[1];
+  throw new AgentError(known ?? "rejected", { message });
+}
+
+function percentDecoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}

@@ -1,0 +1,95 @@
+/**
+ * Cluster peering is left out, but an agent of Consul asks about it for each sidecar, again and
+ * again. So these methods say that there is nothing, and block like queries that never change.
+ */
+import type { ServerContext } from "../../core/agent/extension.ts";
+import {
+  type AclApi,
+  type AgentApi,
+  AgentError,
+  type Bytes,
+  type Caller,
+  type Clock,
+  emptyBytes,
+  type Millis,
+  type Permission,
+  parseDuration,
+  type Random,
+  below,
+  waitOf,
+  whilePermissionsLast,
+} from "../../core/plugin/mod.ts";
+import { type Call, framed, type Method, ok, tokenHeader } from "./grpc.ts";
+import { peeringRequest, trustBundleResponse } from "./messages.ts";
+import { decodeMessage, encodeMessage } from "./protobuf.ts";
+
+interface PeeringOptions {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly agent: Pick<AgentApi, "config">;
+  readonly acl: AclApi;
+  readonly store: Pick<ServerContext["store"], "hasLeader">;
+}
+
+/** The permission that a caller needs, given the name in its request. Undefined if it has it. */
+type Needs = (name: string, caller: Caller) => Permission | undefined;
+
+const index = 1;
+const peering = "/hashicorp.consul.internal.peering.PeeringService";
+const configEntries = "/hashicorp.consul.internal.configentry.ConfigEntryService";
+
+const readPeering: Needs = () => ({ resource: "peering", action: "read" });
+const readMesh: Needs = () => ({ resource: "mesh", action: "read" });
+const writeService: Needs = (name) => ({ resource: "service", action: "write", name });
+const writeAnyService: Needs = (_name, caller) =>
+  caller.authorizer.hasRuleBelow("service", "write", "") ? undefined : writeService("", caller);
+
+export function peeringMethods(options: PeeringOptions): readonly (readonly [path: string, Method])[] {
+  const noBundles = encodeMessage(trustBundleResponse, { Index: index });
+  return [
+    [`${peering}/PeeringList`, unchanging(options, readPeering, emptyBytes)],
+    [`${peering}/PeeringRead`, unchanging(options, readPeering, emptyBytes)],
+    [`${peering}/TrustBundleListByService`, unchanging(options, writeService, noBundles)],
+    [`${peering}/TrustBundleRead`, unchanging(options, writeAnyService, noBundles)],
+    [`${configEntries}/GetResolvedExportedServices`, unchanging(options, readMesh, emptyBytes)],
+  ];
+}
+
+function unchanging(options: PeeringOptions, needs: Needs, answer: Bytes): Method {
+  const { clock, acl, store } = options;
+  return async (call) => {
+    const name = decodeMessage(peeringRequest, call.request).text("Name");
+    const admit = async (): Promise<Caller> => {
+      const caller = await acl.resolve(call.header(tokenHeader), call.cancel);
+      const permission = needs(name, caller);
+      if (permission !== undefined) acl.demand(caller, permission);
+      return caller;
+    };
+    const wait = waitFor(call, options);
+    const caller = await admit();
+    if (wait > 0) {
+      await whilePermissionsLast(acl, call, caller, (cancel) => {
+        return new Promise((resolve) => {
+          const timer = clock.after(wait, resolve);
+          cancel.addEventListener("abort", () => resolve(timer.cancel()));
+          if (cancel.aborted) resolve(timer.cancel());
+        });
+      });
+      await admit();
+    }
+    const meta = { index, knownleader: store.hasLeader(), lastcontact: "0s", backend: "blocking-query" };
+    await call.send(framed(answer), Object.entries(meta).flat().map(String));
+    return ok;
+  };
+}
+
+/** As for every blocking query, up to a sixteenth is added, so that callers drift apart. */
+function waitFor(call: Call, { agent, random }: PeeringOptions): Millis {
+  const minIndex = call.header("min-query-index") || "0";
+  const asked = parseDuration(call.header("max-query-time") || "0");
+  if (!/^\d+$/.test(minIndex) || asked.kind !== "duration")
+    throw new AgentError("bad-request", { message: "min-query-index must be a number, and max-query-time a duration" });
+  if (Number(minIndex) < index) return 0;
+  const wait = waitOf(agent.config, Math.max(asked.millis, 0));
+  return wait + below(random, Math.floor(wait / 16) + 1);
+}

@@ -1,0 +1,36 @@
+/**
+ * gRPC on the server port, which agents of Consul 1.10 and later need beside the msgpack RPC.
+ *
+ *   first byte 8 ──► server.ts ──► subscribe.ts ──► feed.ts ◄── catalog-feeds.ts, remote-feed.ts
+ *                              └─► peering.ts, transfer-leader.ts
+ *
+ *   grpc.ts       the frames of messages, and statuses
+ *   messages.ts   Consul's messages, as tables for protobuf.ts
+ *   client.ts     calls of a client agent
+ *
+ * All of that is loaded with the first connection, so other agents pay nothing for it.
+ */
+import { firstByte, leadershipTransfers, serverProtocols } from "../../core/agent/extension.ts";
+import type { ByteStream, Plugin } from "../../core/plugin/mod.ts";
+
+export const grpcPlugin: Plugin = {
+  name: "grpc",
+  setup(context) {
+    const { server, client, runtime, extend } = context;
+    const { http2, clock } = runtime;
+    if (http2 === undefined) return;
+    if (client !== undefined)
+      extend(leadershipTransfers, async (id, where) =>
+        (await import("./transfer-leader.ts")).askForTransfer({ http2, clock, connect: client.connect }, id, where),
+      );
+    if (server === undefined) return;
+    let loading: Promise<(connection: ByteStream) => Promise<void>> | undefined;
+    extend(serverProtocols, {
+      firstByte: firstByte.grpc,
+      async serve(connection) {
+        loading ??= import("./server.ts").then(({ grpcServer }) => grpcServer({ ...context, server, http2 }));
+        return (await loading)(connection);
+      },
+    });
+  },
+};

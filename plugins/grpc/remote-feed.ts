@@ -1,0 +1,38 @@
+/**
+ * Fills a feed from another datacenter, by blocking queries. Servers of every version answer those,
+ * and they share the connection and the failover of all other calls to that datacenter.
+ */
+import { readKey } from "../../core/agent/extension.ts";
+import type { CheckedInstance, ReadOptions, SharedTurns, StoreApi } from "../../core/plugin/mod.ts";
+import { type Feed, keyOf, queryOf, replaced, type Subject } from "./feed.ts";
+
+/** Runs until the feed ends. The other datacenter checks the token. Rejects with its errors. */
+export async function fillFromRemote(
+  feed: Feed,
+  subject: Subject,
+  { store, options, turns }: { readonly store: StoreApi; readonly options: ReadOptions; readonly turns: SharedTurns },
+): Promise<void> {
+  const query = queryOf(subject);
+  const key = readKey(query, options, ["subscription"]);
+  const read = { key, query, options, render: (instances: readonly CheckedInstance[]) => ({ instances }) };
+  for (let minIndex = 0; !feed.ended.aborted; ) {
+    const { meta, rendered } = await store.readShared<"checkedInstances", ReturnType<typeof read.render>>(read, {
+      minIndex,
+      wait: 0,
+      cancel: feed.ended,
+    });
+    if (meta.index < minIndex) return feed.ended.abort(replaced);
+    minIndex = Math.max(meta.index, 1);
+    const gone = new Set(feed.instances.keys());
+    for (const instance of rendered.instances) {
+      gone.delete(keyOf(instance.service));
+      feed.stage(keyOf(instance.service), instance);
+      if (turns.over) await turns.next();
+    }
+    for (const left of gone) {
+      feed.stage(left, undefined);
+      if (turns.over) await turns.next();
+    }
+    feed.publish(minIndex);
+  }
+}

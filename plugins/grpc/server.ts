@@ -1,0 +1,113 @@
+/** Reads the request of each call, finds its method, and sends the status. */
+import { Malformed, type ServerContext } from "../../core/agent/extension.ts";
+import {
+  AgentError,
+  type Bytes,
+  type ByteStream,
+  type ErrorCode,
+  FairSemaphore,
+  type Http2,
+  type Http2ServerStream,
+  type Millis,
+  messageOf,
+  type PluginContext,
+  utf8,
+  withTimeout,
+} from "../../core/plugin/mod.ts";
+import { code, contentType, headerIn, type Method, messagesOf, type Status } from "./grpc.ts";
+import { peeringMethods } from "./peering.ts";
+import { subscribeMethod, subscribePath } from "./subscribe.ts";
+import { transferLeaderMethod, transferLeaderPath } from "./transfer-leader.ts";
+
+/** The same as for the streams of the msgpack RPC. A client has one for each watched service. */
+const callsMax = 131_072;
+const callsPerClientMax = 16_384;
+/** A request has a few names and a token. */
+const requestBytesMax = 4096;
+const headerBytesMax = 8192;
+/** For the headers and the message of a request, and for the client to read the status. */
+const exchangeTimeout: Millis = 10_000;
+const statusTextLengthMax = 1024;
+
+/** Consul gives all other errors the code "unknown", and its agents look at the text. */
+const codes: Partial<Record<ErrorCode, number>> = {
+  "bad-request": code.invalidArgument,
+  "too-large": code.resourceExhausted,
+  "rate-limited": code.resourceExhausted,
+  "not-supported": code.unimplemented,
+  timeout: code.deadlineExceeded,
+  closed: code.unavailable,
+};
+const responseHeaders = [":status", "200", "content-type", contentType];
+
+type Context = PluginContext<undefined> & { readonly server: ServerContext; readonly http2: Http2 };
+
+/** Returns the function that serves a connection. It rejects if the client breaks a rule. */
+export function grpcServer(context: Context): (connection: ByteStream) => Promise<void> {
+  const { agent, rpc, server, http2, runtime } = context;
+  const { clock, random } = runtime;
+  const methods = new Map<string, Method>([
+    [subscribePath, subscribeMethod({ clock, server, acl: rpc.acl, datacenter: agent.config.datacenter })],
+    [transferLeaderPath, transferLeaderMethod(rpc.acl, agent.cluster)],
+    ...peeringMethods({ clock, random, agent, acl: rpc.acl, store: server.store }),
+  ]);
+  const places = new FairSemaphore(callsMax, callsPerClientMax);
+
+  async function call(stream: Http2ServerStream, client: string, send: Parameters<Method>[0]["send"]): Promise<Status> {
+    const header = (name: string): string => headerIn(stream.headers, name);
+    if (header(":method") !== "POST" || !header("content-type").startsWith(contentType))
+      return { code: code.invalidArgument, message: `A call needs the method POST and the content type ${contentType}` };
+    const method = methods.get(header(":path"));
+    if (method === undefined) return { code: code.unimplemented, message: `This server has no method ${header(":path")}` };
+    if (!places.take(client)) return { code: code.resourceExhausted, message: "Too many calls are under way. Try again later" };
+    try {
+      const request = await withTimeout(clock, exchangeTimeout, requestOf(stream), "The request did not arrive in time");
+      return await method({ request, header, cancel: stream.cancel, send });
+    } finally {
+      places.leave(client);
+    }
+  }
+
+  async function answer(stream: Http2ServerStream, client: string): Promise<void> {
+    let hasBegun = false;
+    const status = await call(stream, client, (frames, headers = []) => {
+      if (!hasBegun) stream.respond([...responseHeaders, ...headers], "trailers");
+      hasBegun = true;
+      return stream.write(frames);
+    }).catch(statusOf);
+    const trailers = ["grpc-status", String(status.code), "grpc-message", percentEncoded(status.message)];
+    if (!hasBegun) stream.respond([...responseHeaders, ...trailers], "nothing");
+    await withTimeout(clock, exchangeTimeout, stream.end(trailers));
+  }
+
+  return async (connection) => {
+    const fault = await http2.serve(connection, {
+      streamsMax: callsPerClientMax,
+      headerBytesMax,
+      headTimeout: exchangeTimeout,
+      answer: (stream) => answer(stream, connection.remote.host),
+    }).closed;
+    if (fault !== undefined) throw new Error(`closed a gRPC connection: ${fault.message}`);
+  };
+}
+
+/** Reads to the end, so that the client cannot leave further bytes in memory. */
+async function requestOf(stream: Http2ServerStream): Promise<Bytes> {
+  const messages = messagesOf(stream, requestBytesMax);
+  const { value } = await messages.next();
+  if (value === undefined || (await messages.next()).done !== true) throw new Malformed("A call needs exactly one message");
+  return value;
+}
+
+function statusOf(error: unknown): Status {
+  const known = error instanceof Malformed ? code.invalidArgument : error instanceof AgentError ? codes[error.code] : undefined;
+  return { code: known ?? code.unknown, message: messageOf(error) };
+}
+
+function percentEncoded(text: string): string {
+  const escaped = (byte: number): string => `%${byte.toString(16).toUpperCase().padStart(2, "0")}`;
+  return text
+    .slice(0, statusTextLengthMax)
+    .trim()
+    .replace(/[^ -$&-~]+/g, (others) => Array.from(utf8(others), escaped).join(""));
+}

@@ -1,0 +1,320 @@
+/** Subscriptions to a catalog, without HTTP/2. */
+import { anybody } from "../../../core/acl/acl.ts";
+import { withoutAcls } from "../../../core/api/acl.ts";
+import { Catalog } from "../../../core/catalog/catalog.ts";
+import type { Command } from "../../../core/catalog/model/commands.ts";
+import type { CheckedInstance, ServiceFields } from "../../../core/catalog/model/records.ts";
+import { Fields } from "../../../core/codec/fields.ts";
+import { decode, encode } from "../../../core/codec/msgpack.ts";
+import { parseEntry } from "../../../core/connect/entry-rules.ts";
+import { decodeCheckedInstance, encodeCheckedInstance } from "../../../core/endpoints/wire/records.ts";
+import { CancelSource } from "../../../core/time/cancel-source.ts";
+import type { Bytes } from "../../../core/types/bytes.ts";
+import { queryOf } from "../../../plugins/grpc/feed.ts";
+import { code, messagesOf } from "../../../plugins/grpc/grpc.ts";
+import { event, serviceHealth, subscribeRequest } from "../../../plugins/grpc/messages.ts";
+import { decodeMessage, encodeMessage } from "../../../plugins/grpc/protobuf.ts";
+import { subscribeMethod } from "../../../plugins/grpc/subscribe.ts";
+import { backlogBytesMax } from "../../../plugins/grpc/subscriber.ts";
+import { anyCommand } from "../../core/catalog/random-commands.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
+
+/** A server whose clock stands still, unless `step` says how far each look at it moves it. */
+function serverWith({ step = 0, hidden = "" } = {}) {
+  const catalog = new Catalog();
+  let [now, timers] = [0, 0];
+  const soon = (fire: () => void): void => {
+    timers++;
+    setImmediate(() => {
+      timers--;
+      fire();
+    });
+  };
+  const monotonic = (): number => {
+    now += step;
+    return now;
+  };
+  const authorizer = { ...anybody.authorizer, allows: (_resource: string, _action: string, name?: string) => name !== hidden };
+  const asked: string[] = [];
+  const method = subscribeMethod({
+    clock: { wall: () => 0, monotonic, soon, after: () => assert.fail("a subscription has no timers") },
+    acl: { ...withoutAcls, resolve: async (token) => (token === "" ? anybody : { ...anybody, authorizer }) },
+    datacenter: "dc1",
+    server: { catalog, store: { fresh: async (mode: string) => void asked.push(mode) } } as never,
+  });
+  return {
+    catalog,
+    asked,
+    apply(command: Command): void {
+      catalog.apply(catalog.lastIndex + 1, command);
+      catalog.watches.flush();
+    },
+    /** Resolves when the server has nothing left to do. */
+    async settled(): Promise<void> {
+      do await new Promise(setImmediate);
+      while (timers > 0);
+    },
+    subscribe: (service: string, request: object = {}) => new Client(method, { Topic: 1, Key: service, ...request }),
+  };
+}
+
+/** Holds a view as an agent of Consul does. */
+class Client {
+  readonly instances = new Map<string, CheckedInstance>();
+  readonly cancel = new CancelSource();
+  readonly status: ReturnType<ReturnType<typeof subscribeMethod>>;
+  /** The index and the size of each message. */
+  readonly received: { readonly index: number; readonly bytes: number }[] = [];
+  /** The client reads on when this resolves. */
+  reading: Promise<void> = Promise.resolve();
+  atEndOfSnapshot: string[] | undefined;
+
+  constructor(method: ReturnType<typeof subscribeMethod>, request: Record<string, string | number>) {
+    const send = async (frames: Bytes): Promise<void> => {
+      const pieces = [frames];
+      for await (const message of messagesOf({ read: async () => pieces.shift() }, 4 * 1024 * 1024)) {
+        this.received.push({ index: this.#take(message), bytes: message.length });
+      }
+      await this.reading;
+    };
+    this.status = method({ request: encodeMessage(subscribeRequest, request), header: () => "", cancel: this.cancel, send });
+  }
+
+  #take(message: Bytes): number {
+    const fields = decodeMessage(event, message);
+    for (const inner of fields.list("EventBatch")) this.#take(inner as Bytes);
+    if (fields.flag("EndOfSnapshot")) this.atEndOfSnapshot = [...this.instances.keys()];
+    if (fields.has("ServiceHealth")) {
+      const update = decodeMessage(serviceHealth, fields.bytes("ServiceHealth") as Bytes);
+      const instance = decodeCheckedInstance(update.fields("CheckServiceNode"));
+      if (update.signed("Op") === 1) this.instances.delete(nameOf(instance));
+      else this.instances.set(nameOf(instance), instance);
+    }
+    return fields.unsigned("Index");
+  }
+}
+
+function nameOf({ node, service }: CheckedInstance): string {
+  return `${node.node}/${service.id}`;
+}
+
+/** The instance as a client gets it by the msgpack RPC. */
+function overRpc(instance: CheckedInstance): CheckedInstance {
+  return decodeCheckedInstance(new Fields(decode(encode(encodeCheckedInstance(instance)))));
+}
+
+function register(node: string, service?: Partial<ServiceFields>, address = "10.0.0.1"): Command {
+  const defaults = { kind: "", id: "web", service: "web", tags: [], address: "", taggedAddresses: undefined, meta: undefined };
+  const more = {
+    port: 80,
+    weights: { passing: 1, warning: 1 },
+    enableTagOverride: false,
+    proxy: undefined,
+    connectNative: false,
+  };
+  const ofNode = { node, id: "", address, datacenter: "dc1", taggedAddresses: undefined, nodeMeta: undefined };
+  return {
+    kind: "register",
+    ...ofNode,
+    skipNodeUpdate: false,
+    service: service && { ...defaults, ...more, ...service },
+    checks: [],
+    now: 0,
+  };
+}
+
+const anyGatewayCommand: fc.Arbitrary<Command> = fc.oneof(
+  fc
+    .record({
+      node: fc.constantFrom("n1", "N1", "n2"),
+      id: fc.constantFrom("g", "G", "web0"),
+      service: fc.constantFrom("tg", "TG"),
+    })
+    .map(({ node, ...service }) => register(node, { kind: "terminating-gateway", ...service })),
+  fc.subarray(["web", "db", "*"]).map((names) => {
+    const entry = parseEntry({ Kind: "terminating-gateway", Name: "tg", Services: names.map((Name) => ({ Name })) });
+    return { kind: "configEntryPut" as const, entry };
+  }),
+);
+
+describe("a subscription", () => {
+  it("adds up to the answer of the query, after any commands at any moments", async () => {
+    const steps = fc.array(fc.tuple(fc.oneof(anyCommand, anyCommand, anyGatewayCommand), fc.nat(3)), {
+      maxLength: 60,
+      size: "max",
+    });
+    const subjects = [false, true].flatMap((isMesh) => ["web", "DB"].map((service) => ({ service, isMesh })));
+    const property = fc.asyncProperty(steps, fc.nat(30), async (commands, later) => {
+      const server = serverWith({ step: 1, hidden: "n2" });
+      const open = (Token: string) =>
+        subjects.map((subject) => ({
+          subject,
+          Token,
+          client: server.subscribe(subject.service, { Topic: subject.isMesh ? 2 : 1, Token }),
+        }));
+      const all = open("");
+      for (const [at, [command, turns]] of commands.entries()) {
+        if (at === later) all.push(...open("limited"));
+        server.apply(command);
+        for (let turn = 0; turn < turns; turn++) await new Promise(setImmediate);
+      }
+      await server.settled();
+      for (const { subject, Token, client } of all) {
+        const seen = server.catalog.evaluate(queryOf(subject)).answer.filter(({ node }) => Token === "" || node.node !== "n2");
+        assert.deepEqual(client.instances, new Map(seen.map((instance) => [nameOf(instance), overRpc(instance)])));
+        client.cancel.abort();
+        await client.status;
+      }
+      assert.deepEqual([server.catalog.observers.size, server.catalog.watches.size], [0, 0]);
+    });
+    await fc.assert(property, { numRuns: 60 });
+  });
+
+  it("reads one instance for a change of one, however many instances and subscribers there are", async () => {
+    const server = serverWith();
+    for (let at = 0; at < 300; at++) server.apply(register("n", { id: `web${at}` }));
+    const clients = [server.subscribe("web"), server.subscribe("WEB"), server.subscribe("web", { Token: "other" })];
+    await server.settled();
+    const { instances } = server.catalog;
+    const [one, read] = [instances.one, [] as string[]];
+    Object.assign(instances, {
+      one: (node: string, id: string) => read.push(id) && one(node, id),
+      of: assert.fail,
+      onNode: assert.fail,
+    });
+    server.apply(register("n", { id: "web7", port: 81 }));
+    await server.settled();
+    assert.deepEqual(read, ["web7"]);
+    for (const { received } of clients)
+      assert.deepEqual(
+        received.slice(301).map(({ index }) => index),
+        [301],
+      );
+  });
+
+  it("ends a snapshot with a state that has existed, although the service changes meanwhile", async () => {
+    const server = serverWith();
+    for (const id of ["a", "b", "c"]) server.apply(register("n", { id, tags: ["x".repeat(20_000)] }));
+    const client = server.subscribe("web");
+    let goOn = (): void => {};
+    client.reading = new Promise((resolve) => {
+      goOn = resolve;
+    });
+    await server.settled();
+    assert.equal(client.instances.size, 1);
+    server.apply({ kind: "deregister", node: "n", serviceId: undefined, checkId: undefined, now: 0 });
+    server.apply(register("m", { id: "d" }));
+    await server.settled();
+    goOn();
+    await server.settled();
+    assert.deepEqual(client.atEndOfSnapshot, ["m/d"]);
+  });
+
+  it("ends for a client that falls too far behind, and goes on for the others", async () => {
+    const server = serverWith();
+    const [slow, fast] = [server.subscribe("web"), server.subscribe("web")];
+    slow.reading = new Promise(() => {});
+    const tags = ["x".repeat(backlogBytesMax / 16)];
+    for (let port = 1; port <= 20; port++) {
+      await server.settled();
+      server.apply(register("n", { tags, port }));
+    }
+    assert.equal((await slow.status).code, code.resourceExhausted);
+    await server.settled();
+    assert.equal(fast.instances.get("n/web")?.service.port, 20);
+  });
+
+  it("splits a batch that a client would refuse, and gives only its last part the new index", async () => {
+    const server = serverWith();
+    for (let at = 0; at < 20; at++) server.apply(register("n", { id: `web${at}`, tags: ["x".repeat(500_000)] }));
+    const client = server.subscribe("web");
+    await server.settled();
+    server.apply(register("n", undefined, "10.0.0.2"));
+    await server.settled();
+    assert.deepEqual(
+      client.received.slice(21).map(({ index }) => index),
+      [20, 20, 20, 21],
+    );
+  });
+
+  it("shows no proxies of a service that the token may not read", async () => {
+    const server = serverWith({ hidden: "web" });
+    server.apply(register("n", { kind: "connect-proxy", id: "p", service: "p", proxy: { DestinationServiceName: "web" } }));
+    const clients = ["", "limited"].map((Token) => server.subscribe("web", { Topic: 2, Token }));
+    await server.settled();
+    assert.deepEqual(
+      clients.map(({ atEndOfSnapshot }) => atEndOfSnapshot),
+      [["n/p"], []],
+    );
+  });
+
+  it("makes a server that is behind its client catch up with the leader", async () => {
+    const server = serverWith();
+    server.apply(register("n", {}));
+    for (const Index of [0, 1, 2]) server.subscribe("web", { Index });
+    assert.deepEqual(server.asked, ["stale", "stale", "default"]);
+  });
+});
+
+describe("protobuf", () => {
+  it("carries every field of an instance that the msgpack RPC carries", () => {
+    const Config = { text: "ü", number: -1.5, no: false, none: null, list: [0, "", [{}]] };
+    const proxy = {
+      ...{ DestinationServiceName: "db", Config, Mode: "transparent", TransparentProxy: { DialedDirectly: true } },
+      Upstreams: [{ DestinationName: "a", LocalBindPort: -1, LocalBindSocketPath: "/a", Config }],
+      Expose: { Checks: true, Paths: [{ Path: "/b", ListenerPort: 1 }] },
+      AccessLogs: { Enabled: true },
+      EnvoyExtensions: [{ Name: "lua", Arguments: Config, ConsulVersion: "1" }],
+    };
+    const server = serverWith();
+    const ports = [{ name: "http", port: 80, isDefault: true }];
+    const definition = {
+      HTTP: "http://a",
+      Header: { A: ["1", "2"] },
+      Interval: "1.5s",
+      TTL: 1e9,
+      ScriptArgs: ["a", ""],
+      UDP: "b",
+    };
+    const check = {
+      checkId: "c",
+      name: "c",
+      status: "warning",
+      notes: "n",
+      output: "o",
+      serviceId: "web",
+      type: "http",
+      definition,
+    };
+    const taggedAddresses = { wan: { address: "a", port: 0 } };
+    const command = register("n", { kind: "connect-proxy", proxy, ports, taggedAddresses, meta: { a: "" }, tags: ["", "t"] });
+    server.apply({ ...command, checks: [{ ...check, interval: "1s", timeout: "2s", exposedPort: 3 }] } as Command);
+    const instance = server.catalog.instances.one("n", "web") as CheckedInstance;
+    const bytes = encodeMessage(serviceHealth, { CheckServiceNode: encodeCheckedInstance(instance) });
+    assert.deepEqual(decodeCheckedInstance(decodeMessage(serviceHealth, bytes).fields("CheckServiceNode")), overRpc(instance));
+  });
+
+  it("refuses any other bytes with an error of its own", () => {
+    const valid = encodeMessage(serviceHealth, {
+      CheckServiceNode: { Service: { Proxy: { Config: { a: [{ b: 1.5 }, "c"] } } } },
+    });
+    const damaged = fc
+      .tuple(fc.nat(valid.length - 1), fc.nat(255))
+      .map(([at, byte]) => valid.map((old, place) => (place === at ? byte : old)));
+    fc.assert(
+      fc.property(fc.oneof(fc.uint8Array(), damaged), (bytes) => {
+        try {
+          decodeMessage(serviceHealth, bytes);
+        } catch (error) {
+          assert.match(String(error), /^Malformed: the message is not valid protobuf/);
+        }
+      }),
+      { numRuns: 2000 },
+    );
+    let Config = {};
+    for (let depth = 0; depth < 100; depth++) Config = { Config };
+    const deep = encodeMessage(serviceHealth, { CheckServiceNode: { Service: { Proxy: { Config } } } });
+    assert.throws(() => decodeMessage(serviceHealth, deep), /more than 32 levels/);
+  });
+});
