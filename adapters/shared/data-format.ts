@@ -8,6 +8,7 @@
  *   2   adds prepared queries, config entries, intentions, and a CA with several roots
  *   3   keeps old values of keys only below the prefixes for which the history is switched on
  *   4   adds the kinds and fields of config entries of Consul 1.21, and intentions without an ID
+ *       as well as localities and socket paths; an agent's registrations are in Consul's own JSON
  *
  * Raise the format when the previous release would misread anything that this one writes, such as
  * a new command in the log. tests/program/data-format.test.ts then asks for a sample of it.

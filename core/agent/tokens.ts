@@ -96,7 +96,9 @@ export class AgentTokens implements AgentTokensApi {
 }
 
 function encodeFile(secrets: Secrets): Bytes {
-  return utf8(JSON.stringify(Object.fromEntries(kinds.map((kind) => [fields[kind], secrets.get(kind) || undefined]))));
+  const named = Object.fromEntries(kinds.map((kind) => [fields[kind], secrets.get(kind) || undefined]));
+  // Each version of Consul finds the recovery token under the name that it knows.
+  return utf8(JSON.stringify({ ...named, agent_recovery: named["agent_master"] }));
 }
 
 function decodeFile(content: Bytes): Secrets {

@@ -7,6 +7,7 @@
 const changedFields: Readonly<Record<string, string>> = {
   "consul-version": '"[^"]*"',
   read_replica: '"false"',
+  ft_si: '"1"',
   "Mode|PeerName|ServiceSocketPath|Interval|Timeout": '""',
   "ExposedPort|Port|LocalBindPort": "0",
   "ServiceLocality|Config": "null",
@@ -22,9 +23,11 @@ const members = [
 const member = `(?:${members.join("|")})`;
 const changedMembers = new RegExp(`${member},${space}|,${space}${member}(?=${space}\\})`, "g");
 const changedHeaders = /\nX-Consul-Query-Backend: \S+| X-Consul-Query-Backend=\S+/gi;
+/** In the tables of commands. */
+const changedCells = /,ft_si=1|, consul-version=\S+/g;
 
 /** Takes an answer as text, with or without its headers. */
 export function withoutChangesSince18(answer: string): string {
   const without = (text: string): string => text.replace(changedMembers, "");
-  return without(without(answer)).replace(changedHeaders, "");
+  return without(without(answer)).replace(changedHeaders, "").replace(changedCells, "");
 }

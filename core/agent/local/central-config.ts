@@ -20,7 +20,8 @@ import type { Millis } from "../../types/ids.ts";
 import type { JsonObject } from "../../types/json.ts";
 import { sameData } from "../../types/same.ts";
 import type { LocalState, ServiceDefaults } from "./local.ts";
-import type { PersistedDefaults, Persisted } from "./persisted.ts";
+import type { PersistedDefaults } from "./file-formats.ts";
+import type { Persisted } from "./persisted.ts";
 
 /** A registration waits this long for its defaults. Later ones are merged when they arrive. */
 const firstAnswerWaitMax: Millis = 2000;
@@ -86,7 +87,7 @@ export class CentralConfig implements ServiceDefaults {
 
   merged(service: ServiceFields): ServiceFields {
     const defaults = this.#defaults.get(service.id);
-    if (service.kind === "" || defaults?.name !== nameOf(service)) return service;
+    if (service.kind === "" || defaults === undefined || (defaults.name || nameOf(service)) !== nameOf(service)) return service;
     const own = this.#registered(service);
     const proxy = withServiceConfig(own, defaults.config);
     this.#unmerged.set(proxy, own);

@@ -1,42 +1,50 @@
 /**
  * Keeps the services and checks that were registered through the API, so that they survive a
- * restart. The files have Consul's names: services/MD5(id), checks/MD5(id), checks/state/MD5(id).
- * The central defaults of a proxy are in services/configs/MD5(id).
+ * restart. The files are Consul's (file-formats.ts): services/H, checks/H, checks/state/H, and
+ * services/configs/H for the central defaults of a proxy.
+ *
+ * H is a hash of the ID: MD5 up to Consul 1.10, and SHA-256 since. Each version deletes only the
+ * file with its own name, but the later ones rename the others when they start. So all our files
+ * have the name by MD5, and we, too, rename the others.
  */
-import type { ServiceConfig } from "../../connect/service-config.ts";
-import { checkDefinition, serviceDefinition } from "../../definitions/defaults.ts";
+import type { CheckRecord } from "../../catalog/model/records.ts";
+import { Malformed } from "../../codec/msgpack.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../definitions/definitions.ts";
 import type { Clock, Crypto, FileStore, Logger } from "../../ports/mod.ts";
-import { strictText, toHex, utf8 } from "../../types/bytes.ts";
+import { type Bytes, strictText, toHex, utf8 } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-
-export interface TtlState {
-  readonly status: "passing" | "warning" | "critical";
-  readonly output: string;
-}
-
-/** The central defaults of the service `name`, as the proxy `id` got them last. */
-export interface PersistedDefaults {
-  readonly id: string;
-  readonly name: string;
-  readonly config: ServiceConfig;
-}
+import { isObject, type Json, type JsonObject } from "../../types/json.ts";
+import {
+  checkFile,
+  defaultsFile,
+  type FileContent,
+  type KeptTtlState,
+  type PersistedDefaults,
+  readCheckFile,
+  readDefaultsFile,
+  readServiceFile,
+  readTtlStateFile,
+  serviceFile,
+  ttlStateFile,
+} from "./file-formats.ts";
 
 export interface Persisted {
   defaults(): Promise<readonly PersistedDefaults[]>;
   /** Forgets them for undefined. Logs a failure, and never rejects. */
   saveDefaults(id: string, defaults: PersistedDefaults | undefined): Promise<void>;
   services(): Promise<readonly ServiceDefinition[]>;
-  checks(): Promise<readonly CheckDefinition[]>;
+  /** `recordOf` makes the record for a file that is converted. */
+  checks(recordOf: (definition: CheckDefinition) => CheckRecord): Promise<readonly CheckDefinition[]>;
+  /** By the ID of the check. */
+  ttlStates(): Promise<ReadonlyMap<string, KeptTtlState>>;
   saveService(definition: ServiceDefinition, id: string): Promise<void>;
   forgetService(id: string): Promise<void>;
-  saveCheck(definition: CheckDefinition): Promise<void>;
+  saveCheck(definition: CheckDefinition, record: CheckRecord): Promise<void>;
   /** Forgets the check and its TTL state. */
   forgetCheck(id: string): Promise<void>;
-  saveTtlState(checkId: string, status: string, output: string): Promise<void>;
-  /** Returns the state that an earlier run saved, unless it is older than the TTL. */
-  ttlState(checkId: string, ttl: Millis): Promise<TtlState | undefined>;
+  /** Logs a failure, and never rejects. */
+  saveTtlState(checkId: string, status: string, output: string, ttl: Millis): Promise<void>;
 }
 
 export interface PersistedOptions {
@@ -47,95 +55,117 @@ export interface PersistedOptions {
 }
 
 export function createPersisted(options: PersistedOptions): Persisted {
-  const { files, crypto, clock, logger } = options;
-  const nameOf = (folder: string, id: string): string => `${folder}/${toHex(crypto.md5(utf8(id)))}`;
+  const { clock, logger } = options;
+  const services = new Folder(options, "services");
+  const configs = new Folder(options, "services/configs");
+  const checks = new Folder(options, "checks");
+  const states = new Folder(options, "checks/state");
+  return {
+    defaults: async () => [...(await configs.readAll(readDefaultsFile, defaultsFile)).values()],
+    saveDefaults: (id, defaults) =>
+      (defaults === undefined ? configs.delete(id) : configs.put(id, defaultsFile(defaults))).catch((error: unknown) =>
+        logger.log("error", "failed persisting the defaults of a service", { service: id, error: messageOf(error) }),
+      ),
+    services: async () => [...(await services.readAll(readServiceFile, serviceFile)).values()],
+    checks: async (recordOf) => [...(await checks.readAll(readCheckFile, (check) => checkFile(check, recordOf(check)))).values()],
+    ttlStates: () => states.readAll(readTtlStateFile),
+    saveService: (definition, id) => services.put(id, serviceFile({ ...definition, id })),
+    forgetService: (id) => services.delete(id),
+    saveCheck: (definition, record) => checks.put(definition.id, checkFile(definition, record)),
+    async forgetCheck(id) {
+      await checks.delete(id);
+      await states.delete(id);
+    },
+    saveTtlState: (checkId, status, output, ttl) =>
+      states
+        .put(checkId, ttlStateFile(checkId, status, output, clock.wall() + ttl))
+        .catch((error: unknown) =>
+          logger.log("error", "failed persisting state for check", { check: checkId, error: messageOf(error) }),
+        ),
+  };
+}
 
-  async function readAll<Item>(
-    folder: string,
-    pick: (content: Record<string, unknown>) => Item | undefined,
-  ): Promise<readonly Item[]> {
-    const items: Item[] = [];
-    for (const name of await files.list(`${folder}/`)) {
-      if (!/^[0-9a-f]{32}$/.test(name.slice(folder.length + 1))) continue;
-      const item = parse(await files.get(name), pick);
-      if (item === undefined)
-        logger.log("error", "Failed decoding a persisted registration; it is left where it is and not loaded", { file: name });
-      else items.push(item);
+class Folder {
+  readonly #options: PersistedOptions;
+  readonly #path: string;
+  /** By ID, the files that could not be renamed, as on a full disk. */
+  readonly #misnamed = new Map<string, string>();
+
+  constructor(options: PersistedOptions, path: string) {
+    this.#options = options;
+    this.#path = path;
+  }
+
+  put(id: string, content: JsonObject): Promise<void> {
+    return this.#options.files.put(this.#nameOf(id), utf8(JSON.stringify(content)));
+  }
+
+  async delete(id: string): Promise<void> {
+    await this.#deleteMisnamed(id);
+    await this.#options.files.delete(this.#nameOf(id));
+  }
+
+  /** Returns the items by ID. Renames files, and converts outdated ones with `write`. */
+  async readAll<Item>(
+    read: (content: JsonObject) => FileContent<Item>,
+    write?: (item: Item) => JsonObject,
+  ): Promise<ReadonlyMap<string, Item>> {
+    const { files, logger } = this.#options;
+    const items = new Map<string, Item>();
+    const names = (await files.list(`${this.#path}/`)).filter((name) => !name.includes("/", this.#path.length + 1));
+    // If an ID has two files, that by MD5 is the newer one, and it has the shorter name.
+    for (const name of names.sort((left, right) => left.length - right.length)) {
+      if (name.endsWith("tmp")) {
+        logger.log("warn", "Ignoring a temporary file that an agent did not finish", { file: name });
+        continue;
+      }
+      const bytes = await files.get(name);
+      try {
+        const { id, item, isOutdated } = read(parse(bytes));
+        const isFirst = !items.has(id);
+        if (isFirst) items.set(id, item);
+        if (name !== this.#nameOf(id)) this.#misnamed.set(id, name);
+        const converted = isOutdated && write ? utf8(JSON.stringify(write(item))) : undefined;
+        await this.#convert(id, isFirst ? (converted ?? (this.#misnamed.has(id) ? bytes : undefined)) : undefined);
+      } catch (error) {
+        const details = { file: name, error: messageOf(error) };
+        logger.log("error", "Failed decoding a persisted registration; it is left where it is and not loaded", details);
+      }
     }
     return items;
   }
 
-  return {
-    defaults: () =>
-      readAll("services/configs", (content) =>
-        definitionOf<PersistedDefaults>(content["Defaults"], "id", (kept) => ({ id: "", name: "", config: {}, ...kept })),
-      ),
-    saveDefaults(id, defaults) {
-      const name = nameOf("services/configs", id);
-      return (defaults === undefined ? files.delete(name) : put(name, { Defaults: defaults })).catch((error: unknown) =>
-        logger.log("error", "failed persisting the defaults of a service", { service: id, error: messageOf(error) }),
-      );
-    },
-    services: () => readAll("services", (content) => definitionOf(content["Service"], "name", serviceDefinition)),
-    checks: () => readAll("checks", (content) => definitionOf(content["Check"], "id", checkDefinition)),
-    saveService: (definition, id) =>
-      // Each check has its own file, and so has the sidecar.
-      put(nameOf("services", id), {
-        Token: definition.token,
-        Service: { ...definition, id, checks: [], sidecar: undefined },
-        Source: "remote",
-      }),
-    forgetService: (id) => files.delete(nameOf("services", id)),
-    saveCheck: (definition) =>
-      put(nameOf("checks", definition.id), { Check: definition, Token: definition.token, Source: "remote" }),
-    async forgetCheck(id) {
-      await files.delete(nameOf("checks", id));
-      await files.delete(nameOf("checks/state", id));
-    },
-    async saveTtlState(checkId, status, output) {
-      try {
-        await put(nameOf("checks/state", checkId), { CheckID: checkId, Output: output, Status: status, SavedAt: clock.wall() });
-      } catch (error) {
-        logger.log("error", "failed persisting state for check", { check: checkId, error: messageOf(error) });
-      }
-    },
-    async ttlState(checkId, ttl) {
-      return parse(await files.get(nameOf("checks/state", checkId)), (content) => {
-        const { Status: status, Output: output, SavedAt: savedAt } = content;
-        if (typeof savedAt !== "number" || clock.wall() - savedAt > ttl || typeof output !== "string") return undefined;
-        return status === "passing" || status === "warning" || status === "critical" ? { status, output } : undefined;
+  /** Never rejects, because an agent with a full disk must still start. */
+  async #convert(id: string, content: Bytes | undefined): Promise<void> {
+    const { files, logger } = this.#options;
+    try {
+      if (content !== undefined) await files.put(this.#nameOf(id), content);
+      await this.#deleteMisnamed(id);
+    } catch (error) {
+      logger.log("warn", "Failed converting a persisted registration; the next start tries again", {
+        id,
+        error: messageOf(error),
       });
-    },
-  };
+    }
+  }
 
-  function put(name: string, content: unknown): Promise<void> {
-    return files.put(name, utf8(JSON.stringify(content)));
+  async #deleteMisnamed(id: string): Promise<void> {
+    const name = this.#misnamed.get(id);
+    if (name !== undefined) await this.#options.files.delete(name);
+    this.#misnamed.delete(id);
+  }
+
+  #nameOf(id: string): string {
+    return `${this.#path}/${toHex(this.#options.crypto.md5(utf8(id)))}`;
   }
 }
 
-function parse<Item>(
-  bytes: Uint8Array | undefined,
-  pick: (content: Record<string, unknown>) => Item | undefined,
-): Item | undefined {
-  const json = bytes === undefined ? undefined : strictText(bytes);
-  if (json === undefined) return undefined;
+function parse(bytes: Bytes | undefined): JsonObject {
   try {
-    const content: unknown = JSON.parse(json);
-    return typeof content === "object" && content !== null ? pick(content as Record<string, unknown>) : undefined;
+    const content: Json = JSON.parse((bytes && strictText(bytes)) ?? "");
+    if (isObject(content)) return content;
   } catch {
-    return undefined;
+    // The parser's own error would quote the token.
   }
-}
-
-/**
- * Reads a definition that this program wrote, so only the most important field is checked. An
- * earlier version may have written it, without the fields that were added since.
- */
-function definitionOf<Definition>(
-  content: unknown,
-  key: keyof Definition & string,
-  complete: (fields: Partial<Definition>) => Definition,
-): Definition | undefined {
-  if (typeof content !== "object" || content === null) return undefined;
-  return typeof (content as Record<string, unknown>)[key] === "string" ? complete(content as Partial<Definition>) : undefined;
+  throw new Malformed("it is no JSON object");
 }

@@ -10,7 +10,7 @@
  */
 import { type CheckRuns, type LocalApi, type LocalCheck, type LocalService, type Permit, unknownId } from "../../api/local.ts";
 import { nodeMaintenanceId, serviceMaintenanceId } from "../../catalog/model/check-ids.ts";
-import type { CheckFields, ServiceFields } from "../../catalog/model/records.ts";
+import type { CheckFields, CheckRecord, ServiceFields } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { requireWritable } from "../../config/snapshot-copy.ts";
 import { checkDefinition } from "../../definitions/defaults.ts";
@@ -27,7 +27,8 @@ import type { ChecksDriver } from "../checks/driver.ts";
 import type { CentralConfig } from "./central-config.ts";
 import { checkFields, checksOf, type PortHolders, requireAllowed, serviceFields, sidecarPort } from "./definition.ts";
 import type { LocalState } from "./local.ts";
-import type { Persisted, TtlState } from "./persisted.ts";
+import type { KeptTtlState } from "./file-formats.ts";
+import type { Persisted } from "./persisted.ts";
 import { shownDefinition, withBareUrls } from "./shown-definition.ts";
 import { keepFront } from "../checks/output.ts";
 
@@ -157,7 +158,7 @@ export class Registrations implements LocalApi {
     this.#setService(accepted);
     for (const check of checks) this.#addCheck(check, this.#state.checks.get(check.id)?.check);
     await this.#options.persisted?.saveService(definition, fields.id);
-    for (const check of checks) await this.#options.persisted?.saveCheck(check);
+    for (const check of checks) await this.#saveCheck(check);
   }
 
   /** Says what a definition stands for. Throws if this agent cannot or may not have it. */
@@ -207,11 +208,22 @@ export class Registrations implements LocalApi {
     if (isNew) this.#options.admit?.(sizeOf(definition));
     this.#addCheck(definition);
     try {
-      await this.#options.persisted?.saveCheck(definition);
+      await this.#saveCheck(definition);
     } catch (error) {
       if (isNew) await this.#deregisterCheck(definition.id);
       throw error;
     }
+  }
+
+  async #saveCheck(definition: CheckDefinition): Promise<void> {
+    await this.#options.persisted?.saveCheck(definition, this.#recordOf(definition));
+  }
+
+  /** The record of a check as its file has it. */
+  #recordOf(definition: CheckDefinition): CheckRecord {
+    const { service: serviceName = "", tags: serviceTags = [] } = this.#state.services.get(definition.serviceId)?.service ?? {};
+    const fields = { ...checkFields(definition), ...(isMaintenance(definition) && { type: maintenanceCheck.type }) };
+    return { ...fields, node: this.#options.config().nodeName, serviceName, serviceTags, createIndex: 0, modifyIndex: 0 };
   }
 
   /** Completes a check that stands alone. Throws if this agent cannot or may not have it. */
@@ -309,8 +321,8 @@ export class Registrations implements LocalApi {
       this.#deferred.get(checkId)?.cancel();
       this.#deferred.delete(checkId);
     }
-    const definition = this.#state.checks.get(checkId)?.check;
-    if (definition?.type === "ttl") void this.#options.persisted?.saveTtlState(checkId, status, output);
+    const ttl = this.#runner?.definitionOf(checkId)?.ttl ?? 0;
+    if (ttl > 0) void this.#options.persisted?.saveTtlState(checkId, status, output, ttl);
   }
 
   /**
@@ -331,11 +343,14 @@ export class Registrations implements LocalApi {
    */
   loadAll(): Promise<void> {
     return this.#inTurn(async () => {
-      const kept = await this.#readKept();
-      for (const definition of kept.services)
+      const { persisted } = this.#options;
+      for (const definition of (await persisted?.services()) ?? [])
         this.#setService({ definition, fields: serviceFields(definition), checks: [], isFromFile: false });
+      const checks = (await persisted?.checks((check) => this.#recordOf(check))) ?? [];
+      const ttlStates = (await persisted?.ttlStates()) ?? [];
       const obsolete = this.#applyFiles(this.#acceptFiles(""));
-      for (const check of kept.checks) this.#loadKeptCheck(check, obsolete);
+      for (const check of checks) this.#loadKeptCheck(check, obsolete);
+      for (const [id, state] of ttlStates) this.#loadTtlState(id, state);
       await this.#forget(obsolete);
       this.#runner?.resume();
     });
@@ -354,19 +369,6 @@ export class Registrations implements LocalApi {
     for (const timer of this.#deferred.values()) timer.cancel();
     this.#deferred.clear();
     this.#runner?.stop();
-  }
-
-  /** Reads what was registered through the API before the agent started. */
-  async #readKept(): Promise<Kept> {
-    const { persisted } = this.#options;
-    if (persisted === undefined) return { services: [], checks: [] };
-    const services = await persisted.services();
-    const checks: KeptCheck[] = [];
-    for (const definition of await persisted.checks()) {
-      const ttlState = definition.ttl > 0 ? await persisted.ttlState(definition.id, definition.ttl) : undefined;
-      checks.push({ definition, ttlState });
-    }
-    return { services, checks };
   }
 
   /** Validates the files' definitions without applying them. `task` prefixes error messages. */
@@ -444,14 +446,14 @@ export class Registrations implements LocalApi {
     return obsolete;
   }
 
-  #loadKeptCheck({ definition, ttlState }: KeptCheck, obsolete: Obsolete): void {
+  #loadKeptCheck(definition: CheckDefinition, obsolete: Obsolete): void {
     const serviceIsGone = definition.serviceId !== "" && !this.#state.services.has(definition.serviceId);
     if (this.#state.checks.has(definition.id) || serviceIsGone) {
       obsolete.checks.push(definition.id);
       return;
     }
     const { id, name, notes, serviceId, token } = definition;
-    if (id === nodeMaintenanceId || id === serviceMaintenanceId(serviceId)) {
+    if (isMaintenance(definition)) {
       this.#state.setCheck({ ...maintenanceCheck, checkId: id, name, notes, serviceId }, token);
       return;
     }
@@ -460,10 +462,14 @@ export class Registrations implements LocalApi {
       // After a restart, nobody knows how the service is. So the check begins as critical, whatever
       // its definition says.
       this.#addCheck({ ...definition, status: "critical" });
-      if (ttlState !== undefined) this.#runner?.updateTtl(definition.id, ttlState.status, ttlState.output);
     } catch (error) {
       this.#options.logger.log("warn", "Failed to restore check", { check: definition.id, error: messageOf(error) });
     }
+  }
+
+  #loadTtlState(checkId: string, { status, output, expires }: KeptTtlState): void {
+    const ttl = this.#runner?.definitionOf(checkId)?.ttl ?? 0;
+    if (ttl > 0 && this.#options.clock.wall() < expires(ttl)) this.#runner?.updateTtl(checkId, status, output);
   }
 
   async #forget({ services, checks }: Obsolete): Promise<void> {
@@ -496,7 +502,7 @@ export class Registrations implements LocalApi {
         check.serviceId === "" ? {} : { service: check.serviceId },
       );
       const { checkId: id, name, notes, serviceId } = check;
-      await this.#options.persisted?.saveCheck(checkDefinition({ id, name, notes, serviceId, token }));
+      await this.#saveCheck(checkDefinition({ id, name, notes, serviceId, token }));
     } else await this.#deregisterCheck(check.checkId);
   }
 }
@@ -515,17 +521,6 @@ interface FileDefinitions {
   readonly checks: ReadonlyMap<string, CheckDefinition>;
 }
 
-/** The registrations in the data directory. */
-interface Kept {
-  readonly services: readonly ServiceDefinition[];
-  readonly checks: readonly KeptCheck[];
-}
-
-interface KeptCheck {
-  readonly definition: CheckDefinition;
-  readonly ttlState: TtlState | undefined;
-}
-
 /** IDs of registrations that the data directory need not hold any longer. */
 interface Obsolete {
   readonly services: string[];
@@ -535,6 +530,10 @@ interface Obsolete {
 /** The HTTP API has validated its input already, but plugins and embedding programs have not. */
 function refuseIf(problem: string | undefined): void {
   if (problem !== undefined) throw badRequest(problem);
+}
+
+function isMaintenance({ id, serviceId }: CheckDefinition): boolean {
+  return id === nodeMaintenanceId || id === serviceMaintenanceId(serviceId);
 }
 
 function idOf(definition: { readonly id: string; readonly name: string }): string {

@@ -1,5 +1,6 @@
 /** Keeps commands out of the log that would stop a server of an earlier release. */
 import type { Command, CommandResult } from "../../../catalog/model/commands.ts";
+import type { ServiceFields } from "../../../catalog/model/records.ts";
 import type { Peers } from "../../../peers/peers.ts";
 import type { RaftServer } from "../../../raft/messages.ts";
 import { dataFormat } from "../../../version.ts";
@@ -31,7 +32,16 @@ const knownToAll: ReadonlySet<Command["kind"]> = new Set([
 /** An archive may hold records of the latest format. Earlier ones check config entries less. */
 const ofFormat4: ReadonlySet<Command["kind"]> = new Set(["configEntryPut", "configEntryDelete", "restoreBegin"]);
 
+/** Earlier releases would apply such a registration without these fields. */
+function hasLaterFields(command: Command): boolean {
+  const isLater = (row: Pick<ServiceFields, "socketPath" | "locality"> | undefined) => Boolean(row?.socketPath || row?.locality);
+  if (command.kind === "register") return isLater(command) || isLater(command.service);
+  if (command.kind !== "txn") return false;
+  return command.ops.some((op) => (op.on === "node" && isLater(op.node)) || (op.on === "service" && isLater(op.service)));
+}
+
 function formatOf(command: Command): number {
+  if (hasLaterFields(command)) return 4;
   if (ofFormat4.has(command.kind) || (command.kind === "intentionPut" && command.intention.id === "")) return 4;
   return command.kind === "kvHistorySet" ? 3 : 2;
 }
@@ -42,7 +52,7 @@ export function refusalForOlder(
   servers: readonly RaftServer[],
   peers: Pick<Peers, "formatOf">,
 ): CommandResult | undefined {
-  if (knownToAll.has(command.kind)) return undefined;
+  if (knownToAll.has(command.kind) && !hasLaterFields(command)) return undefined;
   const needed = formatOf(command);
   const older = servers.find(({ id }) => (peers.formatOf(id) ?? dataFormat) < needed);
   if (older === undefined) return undefined;

@@ -109,7 +109,7 @@ describe("registrations", () => {
     const persisted: Partial<Persisted> = {
       services: () => later([api]),
       checks: () => later([{ ...noCheck, id: "of-api", name: "of-api", serviceId: "api", ttl: 10_000 }]),
-      ttlState: () => later(undefined),
+      ttlStates: () => later(new Map()),
       forgetService: () => later(undefined),
       forgetCheck: () => later(undefined),
       saveTtlState: () => later(undefined),
@@ -157,6 +157,7 @@ describe("a sidecar", () => {
       saveService: async (definition, id) => void disk.set(id, definition),
       forgetService: async (id) => void disk.delete(id),
       checks: async () => [],
+      ttlStates: async () => new Map(),
       saveCheck: async () => {},
       forgetCheck: async () => {},
     };

@@ -1,0 +1,179 @@
+/**
+ * The JSON in which Consul's agents keep their registrations. We write the same, so that either
+ * program starts on the directory of the other. Readers throw if the content is wrong.
+ *
+ * Up to data format 3 we wrote our own definitions. Readers take those, too, and mark them.
+ */
+import type { CheckRecord } from "../../catalog/model/records.ts";
+import { Fields } from "../../codec/fields.ts";
+import { decode, type Encodable, encode, Malformed } from "../../codec/msgpack.ts";
+import type { ServiceConfig } from "../../connect/service-config.ts";
+import { checkDefinition, serviceDefinition } from "../../definitions/defaults.ts";
+import type { CheckDefinition, ServiceDefinition } from "../../definitions/definitions.ts";
+import { decodeCheck, decodeService, encodeCheck, encodeService, requireLocal } from "../../endpoints/wire/records.ts";
+import { decodeJson, millisField } from "../../endpoints/wire/values.ts";
+import type { EpochMillis } from "../../types/ids.ts";
+import { isObject, type Json, type JsonObject, withoutEmpty } from "../../types/json.ts";
+import { serviceFields } from "./definition.ts";
+
+/** The content of one file. `isOutdated` is true if an earlier release of ours wrote it. */
+export interface FileContent<Item> {
+  readonly id: string;
+  readonly item: Item;
+  readonly isOutdated?: true;
+}
+
+/** Consul has the same structs in these files and on the wire, so the wire's codecs serve both. */
+const asFields = (json: Json | undefined): Fields => new Fields(decode(encode(json ?? null)));
+const asJson = (struct: Encodable): Json => decodeJson(decode(encode(struct)));
+
+function localFields(json: Json | undefined): Fields {
+  const fields = requireLocal(asFields(json));
+  if (["Namespace", "Partition"].some((name) => (fields.text(name) || "default") !== "default"))
+    throw new Malformed("namespaces and partitions are Consul Enterprise features");
+  return fields;
+}
+
+/** Each check has its own file, and so has the sidecar. */
+export function serviceFile(definition: ServiceDefinition): JsonObject {
+  return {
+    Token: definition.token,
+    Service: asJson(encodeService(serviceFields(definition))),
+    Source: "remote",
+    ...(definition.isSidecar && { LocallyRegisteredAsSidecar: true }),
+  };
+}
+
+export function readServiceFile({ Service: given, ...others }: JsonObject): FileContent<ServiceDefinition> {
+  if (isObject(given) && typeof given["name"] === "string") {
+    const item = serviceDefinition(given);
+    return { id: item.id, item, isOutdated: true };
+  }
+  const { service: name, ports = [], createIndex: _create, modifyIndex: _modify, ...fields } = decodeService(localFields(given));
+  if (name === "") throw new Malformed("the service has no name");
+  const file = asFields(others);
+  const id = fields.id || name;
+  const isSidecar = file.flag("LocallyRegisteredAsSidecar");
+  return {
+    id,
+    item: serviceDefinition({ ...fields, id, name, ports, token: file.text("Token"), ...(isSidecar && { isSidecar }) }),
+  };
+}
+
+/** The fields of Consul's `ChkType`, by ours. */
+const texts = {
+  http: "HTTP",
+  method: "Method",
+  body: "Body",
+  tcp: "TCP",
+  udp: "UDP",
+  grpc: "GRPC",
+  h2ping: "H2PING",
+  osService: "OSService",
+  dockerContainerId: "DockerContainerID",
+  shell: "Shell",
+  aliasNode: "AliasNode",
+  aliasService: "AliasService",
+  tlsServerName: "TLSServerName",
+} as const;
+const flags = {
+  grpcUseTls: "GRPCUseTLS",
+  tcpUseTls: "TCPUseTLS",
+  h2pingUseTls: "H2PingUseTLS",
+  tlsSkipVerify: "TLSSkipVerify",
+  disableRedirects: "DisableRedirects",
+} as const;
+const counts = {
+  successBeforePassing: "SuccessBeforePassing",
+  failuresBeforeWarning: "FailuresBeforeWarning",
+  failuresBeforeCritical: "FailuresBeforeCritical",
+  outputMaxSize: "OutputMaxSize",
+} as const;
+const durations = {
+  ttl: "TTL",
+  interval: "Interval",
+  timeout: "Timeout",
+  deregisterCriticalServiceAfter: "DeregisterCriticalServiceAfter",
+} as const;
+/** Rounding must not carry the longest duration beyond Go's 64 bits. */
+const nanosecondsMax = 9.223372036e18;
+
+/** `record` is the check as the agent shows it. */
+export function checkFile(definition: CheckDefinition, record: CheckRecord): JsonObject {
+  const written = (names: object, convert = (value: Json): Json => value) =>
+    Object.entries(names).map(([ours, theirs]) => [theirs, convert(definition[ours as keyof CheckDefinition])]);
+  const runs = Object.fromEntries([
+    ...written({ ...texts, ...flags, ...counts, name: "Name", notes: "Notes", args: "ScriptArgs", header: "Header" }),
+    ...written(durations, (millis) => Math.min(Math.round(Number(millis) * 1e6), nanosecondsMax)),
+  ]);
+  const isMaintenance = record.type === "maintenance";
+  return {
+    Check: asJson(encodeCheck(record)),
+    ChkType: isMaintenance ? null : withoutEmpty(runs),
+    Token: definition.token,
+    Source: isMaintenance ? "local" : "remote",
+  };
+}
+
+export function readCheckFile({ Check: given, ...others }: JsonObject): FileContent<CheckDefinition> {
+  if (isObject(given) && typeof given["id"] === "string")
+    return { id: given["id"], item: checkDefinition(given), isOutdated: true };
+  const { checkId: id, name, notes, serviceId } = decodeCheck(localFields(given));
+  if (id === "") throw new Malformed("the check has no ID");
+  const file = asFields(others);
+  const runs = file.fields("ChkType");
+  const read = (names: object, valueOf: (name: string) => Json) =>
+    Object.fromEntries(Object.entries(names).map(([ours, theirs]) => [ours, valueOf(theirs)]));
+  const header = runs.fields("Header");
+  const item = checkDefinition({
+    ...{ id, name, notes, serviceId, token: file.text("Token"), args: runs.texts("ScriptArgs") },
+    header: Object.fromEntries([...header.names()].map((field) => [field, header.texts(field)])),
+    ...read(texts, (field) => runs.text(field)),
+    ...read(flags, (field) => runs.flag(field)),
+    ...read(counts, (field) => runs.signed(field)),
+    ...read(durations, (field) => millisField(runs, field)),
+  });
+  return { id, item };
+}
+
+export interface KeptTtlState {
+  readonly status: "passing" | "warning" | "critical";
+  readonly output: string;
+  /** Our earlier releases kept the time of the update, and Consul keeps that of its end. */
+  expires(ttl: number): EpochMillis;
+}
+
+export function ttlStateFile(checkId: string, status: string, output: string, expires: EpochMillis): JsonObject {
+  return { CheckID: checkId, Output: output, Status: status, Expires: Math.floor(expires / 1000) };
+}
+
+export function readTtlStateFile(content: JsonObject): FileContent<KeptTtlState> {
+  const file = asFields(content);
+  const status = file.text("Status");
+  if (status !== "passing" && status !== "warning" && status !== "critical") throw new Malformed("its Status is unknown");
+  const [savedAt, end] = [file.float("SavedAt"), file.float("Expires") * 1000];
+  return { id: file.text("CheckID"), item: { status, output: file.text("Output"), expires: (ttl) => end || savedAt + ttl } };
+}
+
+/** The central defaults of the service `name`, as the proxy `id` got them last. */
+export interface PersistedDefaults {
+  readonly id: string;
+  /** "" if Consul wrote the file, which does not name the service. */
+  readonly name: string;
+  readonly config: ServiceConfig;
+}
+
+export function defaultsFile({ id, name, config }: PersistedDefaults): JsonObject {
+  return { ServiceID: id, ServiceName: name, Defaults: config };
+}
+
+export function readDefaultsFile({ Defaults: given, ...others }: JsonObject): FileContent<PersistedDefaults> {
+  if (!isObject(given)) throw new Malformed("it has no Defaults");
+  if (typeof given["id"] === "string") return { id: given["id"], item: given as unknown as PersistedDefaults, isOutdated: true };
+  const file = asFields(others);
+  // In Consul 1.8, `UpstreamConfigs` is a map that only older agents read.
+  const { UpstreamConfigs: upstreams = null } = given;
+  const config = withoutEmpty({ ...given, UpstreamConfigs: Array.isArray(upstreams) ? upstreams : null });
+  const id = file.text("ServiceID");
+  return { id, item: { id, name: file.text("ServiceName"), config } };
+}
