@@ -2,8 +2,17 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
+/** These libraries have their licences only in the comments with which their files begin. */
+const noticesIn = { "node_modules/@bufbuild/protobuf": ["dist/esm/wire/index.js", "dist/esm/wire/varint.js"] };
+
+function noticeOf(file) {
+  const [comment] = /^(?:\/\/.*\n)+/.exec(readFileSync(file, "utf8"));
+  return comment.replace(/^\/\/ ?/gm, "").trim();
+}
+
 /** Some libraries are published without the text of their licence, and only name it. */
 function licenceOf(path) {
+  if (path in noticesIn) return noticesIn[path].map((file) => noticeOf(join(path, file))).join("\n\n");
   const file = readdirSync(path).find((name) => /^licen[cs]e/i.test(name));
   if (file !== undefined) return readFileSync(join(path, file), "utf8").trim();
   const { author, license } = JSON.parse(readFileSync(join(path, "package.json"), "utf8"));
