@@ -16,10 +16,11 @@ const streamEnded = new AgentError("connection-closed", { message: "http2: the s
 export class NodeStream implements Http2Stream {
   readonly headers: string[];
   readonly cancel: CancelSource = new CancelSource();
+  /** The whole body of the peer has arrived. */
+  hasEnded = false;
   readonly #stream: RuntimeStream;
   readonly #chunks: Bytes[] = [];
   #isReading = false;
-  #hasEnded = false;
   #wake: (() => void) | undefined;
 
   /** `isCutShort` tells whether the end of the peer's body came about by a reset. */
@@ -30,7 +31,7 @@ export class NodeStream implements Http2Stream {
     stream.on("close", () => this.lost());
     stream.on("end", () => {
       if (this.cancel.aborted || isCutShort()) return this.lost();
-      this.#hasEnded = true;
+      this.hasEnded = true;
       this.#wake?.();
     });
   }
@@ -38,7 +39,7 @@ export class NodeStream implements Http2Stream {
   async read(): Promise<Bytes | undefined> {
     if (!this.#isReading) this.#stream.on("data", (chunk: Bytes) => this.#arrived(chunk));
     this.#isReading = true;
-    while (this.#chunks.length === 0 && !this.#hasEnded) {
+    while (this.#chunks.length === 0 && !this.hasEnded) {
       if (this.cancel.aborted) throw streamEnded;
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
@@ -132,11 +133,13 @@ export class ServerStream implements Http2ServerStream {
     const sent = this.#follows === "nothing" ? undefined : this.#next(this.#follows === "trailers" ? "wantTrailers" : "finish");
     if (sent !== undefined) stream.end();
     await sent;
-    // A reset must not overtake the last frame, which the runtime sends in a later turn.
-    await new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
-    // This stops a client that is still sending (RFC 9113, 8.1).
-    if (stream.state.remoteClose === 0) this.reset(noError);
-    else this.lost();
+    if (this.hasBody && !this.#incoming.hasEnded) {
+      // A reset stops a client that is still sending (RFC 9113, 8.1). It must not overtake the last
+      // frame, which the runtime sends in a later turn.
+      await new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
+      if (stream.state.remoteClose === 0) this.reset(noError);
+    }
+    this.lost();
     stream.resume();
   }
 

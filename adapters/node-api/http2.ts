@@ -178,7 +178,8 @@ class Link<Session extends NodeSession> {
           at += length;
           // A client that does not read must not make answers to its pings pile up.
           if (meter !== undefined) await this.#drained;
-          if (turns.over) await turns.next();
+          // A runtime may put the work for these frames off until the current turn ends.
+          if (at < bytes.length || turns.over) await turns.next();
         }
       // The session gets a turn for the last bytes.
       await turns.next();

@@ -69,15 +69,20 @@ export function grpcServer(context: Context): (connection: ByteStream) => Promis
   }
 
   async function answer(stream: Http2ServerStream, client: string): Promise<void> {
-    let hasBegun = false;
+    let sending: Promise<void> | undefined;
     const status = await call(stream, client, (frames, headers = []) => {
-      if (!hasBegun) stream.respond([...responseHeaders, ...headers], "trailers");
-      hasBegun = true;
-      return stream.write(frames);
+      if (sending === undefined) stream.respond([...responseHeaders, ...headers], "trailers");
+      sending = stream.write(frames);
+      return sending;
     }).catch(statusOf);
     const trailers = ["grpc-status", String(status.code), "grpc-message", percentEncoded(status.message)];
-    if (!hasBegun) stream.respond([...responseHeaders, ...trailers], "nothing");
-    await withTimeout(clock, exchangeTimeout, stream.end(trailers));
+    if (sending === undefined) stream.respond([...responseHeaders, ...trailers], "nothing");
+    // A method may end while a message is half sent.
+    await withTimeout(
+      clock,
+      exchangeTimeout,
+      Promise.resolve(sending).then(() => stream.end(trailers)),
+    );
   }
 
   return async (connection) => {

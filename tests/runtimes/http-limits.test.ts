@@ -11,11 +11,14 @@ import {
 } from "../../adapters/node-api/http-server.ts";
 import { Shortages } from "../../adapters/node-api/shortage.ts";
 import { createStreams } from "../../adapters/node-api/streams.ts";
+import { createTls } from "../../adapters/node-api/tls.ts";
 import type { Address } from "../../core/ports/net.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
+import { tlsOptions } from "../contract/certificates.ts";
 import { ample } from "../contract/subject.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { frame, frameType, Http2Peer, requestFrame } from "../support/http2-peer.ts";
 
 /** A clock that fires everything that is due, in order. */
 class HandClock {
@@ -57,7 +60,10 @@ class HandClock {
 
 const silent = { log() {}, enabled: () => false, child: () => silent };
 
-async function serving(act: (dial: () => Promise<ByteStream>, clock: HandClock) => Promise<void>): Promise<void> {
+async function serving(
+  act: (dial: () => Promise<ByteStream>, clock: HandClock) => Promise<void>,
+  isSecure = false,
+): Promise<void> {
   const clock = new HandClock();
   const admission = new Admission(() => undefined, { log() {} });
   const streams = createStreams({
@@ -69,6 +75,7 @@ async function serving(act: (dial: () => Promise<ByteStream>, clock: HandClock) 
   const large = new Uint8Array(20_000_000);
   const listener = await createHttpServer(clock, silent, admission).serve({
     at: { host: "127.0.0.1", port: 0 },
+    ...(isSecure && { tls: () => ({ ...tlsOptions("server"), verifyPeer: false }) }),
     fetch: () => new Response("") as never,
     direct: (request) =>
       request.method === "PUT"
@@ -177,4 +184,26 @@ describe("time limits of the HTTP server", () => {
       // The connection was cut, either by a reset or by an early end.
       assert.ok(error === undefined || error instanceof Error);
     }));
+});
+
+describe("time limits in HTTP/2", () => {
+  const endsAfter = (limit: number, begin: readonly Uint8Array[], hasEnded: (peer: Http2Peer) => boolean): Promise<void> =>
+    serving(async (dial, clock) => {
+      const peer = new Http2Peer(
+        await createTls(createClock()).wrap(await dial(), "client", { ...tlsOptions("client"), protocols: ["h2"] }),
+      );
+      peer.send(...begin);
+      for (let round = 0; round < 3; round++) await peer.ping();
+      clock.turn(limit - 2 * sweepInterval);
+      await peer.ping();
+      assert.equal(hasEnded(peer), false, "still within the limit");
+      clock.turn(3 * sweepInterval);
+      await peer.until(() => hasEnded(peer));
+    }, true);
+  const isReset = (peer: Http2Peer): boolean => peer.stream(1).reset !== undefined && !peer.isClosed;
+
+  it("a body that does not come to its end", () =>
+    endsAfter(requestTimeout, [requestFrame(1, { ":method": "PUT" }, 0), frame(frameType.data, 0, 1, utf8("12345"))], isReset));
+  it("an answer that is not read", () => endsAfter(writeTimeout, [requestFrame(1, { ":path": "/large" })], isReset));
+  it("a connection with only pings", () => endsAfter(idleTimeout, [], (peer) => peer.isClosed));
 });

@@ -106,7 +106,7 @@ export class Http2Peer {
         if (isDone) resolve();
         else reject(new Error(describe()));
       };
-      const timer = setTimeout(() => look(true), Number(process.env["WL"] ?? waitLimit));
+      const timer = setTimeout(() => look(true), waitLimit);
       this.#waiting.add(look);
       look();
     });
