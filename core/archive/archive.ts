@@ -16,25 +16,31 @@ import type { RaftServer } from "../raft/messages.ts";
 import type { LogIndex, Term } from "../types/ids.ts";
 import type { Catalog } from "../catalog/catalog.ts";
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
-import { restoreBytesMax, restoreChunkBytesMax } from "../catalog/snapshot/restore.ts";
+import { restoreChunkBytesMax } from "../catalog/snapshot/restore.ts";
 import type { CatalogSnapshot } from "../catalog/snapshot/snapshot.ts";
-import { inPieces } from "../codec/byte-transform.ts";
 import type { Compression } from "../ports/compression.ts";
 import { type Clock, type Crypto, type Logger, uuid } from "../ports/mod.ts";
+import { Turns } from "../time/turns.ts";
 import { type Bytes, concat } from "../types/bytes.ts";
 import { AgentError, messageOf, rejected } from "../types/errors.ts";
-import { type ConsulStateSurvey, translateConsulState } from "./consul-state.ts";
-import { decompressed, writeArchive } from "./format.ts";
-import { allOf, kindOfState, readState, type StateKind, verify } from "./verify.ts";
+import { proconsulVersion } from "../version.ts";
+import { stateBytesMax, writeArchive } from "./format.ts";
+import {
+  type ArchiveSource,
+  archiveIn,
+  listLeftBehind,
+  readRows,
+  requireRestorable,
+  type VerifiedArchive,
+  verifyArchive,
+} from "./verify.ts";
+import { writeState } from "./write-state.ts";
 
 /**
  * How many archives may be created at the same time. Each holds two snapshots of the catalog, and
  * its reader may hold the whole file.
  */
 const savesMax = 2;
-
-/** How many bytes are hashed before other work gets a turn. This takes about a millisecond. */
-const hashBytesBetween = 256 * 1024;
 
 /**
  * Consul's text, followed by the reason. Without this error an empty file would look like a backup.
@@ -54,6 +60,12 @@ export interface ArchivesOptions {
   readonly logger: Logger;
   /** Called after this server has carried out a restore. */
   readonly onRestored: () => void;
+}
+
+interface ArchiveRestore {
+  readonly partial: boolean;
+  /** Makes the restore fail unless the catalog is new. */
+  readonly onlyIfNew?: boolean;
 }
 
 export class Archives {
@@ -91,17 +103,18 @@ export class Archives {
       // There is no `await` between the two snapshots, so they hold the same state and produce the
       // same bytes.
       const index = catalog.lastIndex;
-      if (stale && index === 0) throw new AgentError("storage-failed", { message: nothingToSave });
+      if (stale && catalog.isNew) throw new AgentError("storage-failed", { message: nothingToSave });
       taken.push(catalog.snapshot("operator"));
       taken.push(catalog.snapshot("operator"));
       const [measured, content] = taken as [CatalogSnapshot, CatalogSnapshot];
       const wall = clock.wall();
       const { size, sha256 } = await this.#measure(measured);
       const { term } = raft;
-      const archiveMeta = { version: 1, id: `${term}-${index}-${wall}`, index, term, servers: raft.servers(), size };
+      const id = `${term}-${index}-${wall}`;
+      const archiveMeta = { version: 1, id, index, term, servers: raft.servers(), size, release: proconsulVersion };
       return {
         meta: stale ? store.meta(index) : { index, knownLeader: true, lastContact: 0 },
-        content: writeArchive(crypto, archiveMeta, sha256, wall / 1000, pieces(content)),
+        content: writeArchive(crypto, archiveMeta, sha256, wall / 1000, this.#inTurns(content)),
         release,
       };
     } catch (error) {
@@ -112,22 +125,24 @@ export class Archives {
 
   /**
    * Restores an archive. `archive` is called twice: first to verify the whole archive before
-   * anything changes, then to restore it. Also accepts archives of the original Consul. If such an
-   * archive holds data that Proconsul does not keep, it is refused, unless `partial` is set; then
-   * that data is left out.
+   * anything changes, then to restore it. If it holds data of Consul that Proconsul does not keep,
+   * it is refused, unless `partial` is set; then that data is left out.
    */
-  async restore(archive: () => AsyncIterable<Bytes>, partial: boolean): Promise<void> {
+  async restore(archive: ArchiveSource, { partial, onlyIfNew = false }: ArchiveRestore): Promise<void> {
     if (this.#restoring !== undefined)
       throw new AgentError("rate-limited", { message: "Cannot restore a snapshot: another is being restored" });
     const { logger, crypto, onRestored } = this.#options;
     const id = uuid(crypto);
     this.#restoring = id;
     try {
-      const { meta, state } = await verify(crypto, archive(), kindOfState);
+      const verified = await verifyArchive(crypto, archive);
+      requireRestorable(verified, partial, "consul snapshot restore -partial, PUT /v1/snapshot?partial");
+      const { meta, survey } = verified;
       const { index } = meta;
-      if (state.kind === "consul") this.#logLeftBehind(state.survey, partial);
-      logger.log("info", "restoring a snapshot", { index, of: state.kind === "ours" ? "Proconsul" : "Consul" });
-      await this.#replay(id, archive(), state);
+      if (survey !== undefined && survey.leftBehind.size > 0)
+        logger.log("warn", "the snapshot holds what is not kept here; leaving it behind", { what: listLeftBehind(survey) });
+      logger.log("info", "restoring a snapshot", { index });
+      await this.#replay(id, archive, verified, onlyIfNew);
       logger.log("info", "restored a snapshot", { index });
     } catch (error) {
       logger.log("error", "failed to restore a snapshot", { error: messageOf(error) });
@@ -136,16 +151,6 @@ export class Archives {
       this.#restoring = undefined;
     }
     onRestored();
-  }
-
-  #logLeftBehind({ leftBehind }: ConsulStateSurvey, partial: boolean): void {
-    if (leftBehind.size === 0) return;
-    const what = [...leftBehind].map(([name, count]) => `${name} (${count})`).join(", ");
-    if (!partial)
-      throw rejected(
-        `Cannot restore the snapshot: it holds what Proconsul does not keep: ${what}. Remove them in Consul and save again, or leave them behind (consul snapshot restore -partial, PUT /v1/snapshot?partial)`,
-      );
-    this.#options.logger.log("warn", "the snapshot holds what is not kept here; leaving it behind", { what });
   }
 
   /**
@@ -160,29 +165,32 @@ export class Archives {
   async #measure(snapshot: CatalogSnapshot): Promise<{ readonly size: number; readonly sha256: Bytes }> {
     const hash = this.#options.crypto.sha256();
     let size = 0;
-    let sincePause = 0;
-    for (const frame of snapshot) {
-      hash.update(frame);
-      size += frame.length;
-      sincePause += frame.length;
-      if (size > restoreBytesMax)
-        throw new AgentError("too-large", { message: `Cannot save a snapshot: the state exceeds ${restoreBytesMax} bytes` });
-      if (sincePause < hashBytesBetween) continue;
-      sincePause = 0;
-      await this.#pause();
+    for await (const piece of this.#inTurns(snapshot)) {
+      hash.update(piece);
+      size += piece.length;
+      if (size > stateBytesMax)
+        throw new AgentError("too-large", { message: `Cannot save a snapshot: the state exceeds ${stateBytesMax} bytes` });
     }
     return { size, sha256: hash.digest() };
   }
 
-  async #replay(id: string, archive: AsyncIterable<Bytes>, state: StateKind): Promise<void> {
-    await this.#write({ kind: "restoreBegin", id });
+  async *#inTurns(snapshot: CatalogSnapshot): AsyncGenerator<Bytes> {
+    const turns = new Turns(this.#options.clock);
+    for (const piece of writeState(snapshot, this.#options.crypto)) {
+      yield piece;
+      if (turns.over) await turns.next();
+    }
+    snapshot.release();
+  }
+
+  async #replay(id: string, archive: ArchiveSource, verified: VerifiedArchive, onlyIfNew: boolean): Promise<void> {
+    const condition = onlyIfNew ? { onlyIfNew } : {};
+    await this.#write({ kind: "restoreBegin", id, ...condition });
     try {
       // The archive was not kept after it was verified, so it is read and its hashes are checked
       // again.
-      const { result: length } = await readState(this.#options.crypto, archive, (source) =>
-        this.#send(id, state.kind === "ours" ? allOf(source) : translateConsulState(source, state.survey, this.#options.crypto)),
-      );
-      await this.#write({ kind: "restoreEnd", id, length });
+      const length = await readRows(this.#options.crypto, archive, verified, (frames) => this.#send(id, frames));
+      await this.#write({ kind: "restoreEnd", id, length, ...condition });
     } catch (error) {
       this.#discard(id);
       throw error;
@@ -228,14 +236,6 @@ export class Archives {
       this.#options.logger.log("warn", "an unfinished restore could not be discarded", { error: messageOf(error) }),
     );
   }
-
-  #pause(): Promise<void> {
-    return new Promise((resolve) => void this.#options.clock.after(0, resolve));
-  }
-}
-
-async function* pieces(snapshot: CatalogSnapshot): AsyncGenerator<Bytes> {
-  yield* snapshot;
 }
 
 export class ArchiveFiles implements SnapshotApi {
@@ -253,7 +253,6 @@ export class ArchiveFiles implements SnapshotApi {
   }
 
   async restore(file: Bytes, { partial = false }: RestoreOptions = {}): Promise<void> {
-    const archive = () => decompressed(file, (content) => this.#compression.gunzip(inPieces(content)));
-    await this.#archives.restore(archive, partial);
+    await this.#archives.restore(archiveIn(file, this.#compression), { partial });
   }
 }

@@ -1,13 +1,16 @@
-/** Collects the CA in a snapshot of Consul, so that leaf certificates stay valid. */
+/**
+ * The CA in the state of an archive. It moves with its key, so that leaf certificates stay valid.
+ */
 import type { CaRecord, CaRootRecord } from "../catalog/model/ca-records.ts";
 import { Fields } from "../codec/fields.ts";
 import { Malformed, type Value } from "../codec/msgpack.ts";
-import { configurationFault, settingsOf } from "../connect/ca-settings.ts";
-import { decodeCaConfiguration, decodeRoot } from "../endpoints/connect-ca.ts";
-import { timeField } from "../endpoints/wire/values.ts";
+import { type CaConfiguration, configurationFault, settingsOf } from "../connect/ca-settings.ts";
+import { decodeCaConfiguration, decodeRoot, writeRoot } from "../endpoints/connect-ca.ts";
+import { encodeJsonObject, encodeMap, encodeTime, timeField } from "../endpoints/wire/values.ts";
+import type { Crypto } from "../ports/crypto.ts";
+import { toHex, utf8 } from "../types/bytes.ts";
+import { type ConsulRecord, recordType } from "./consul-records.ts";
 
-const recordType = { root: 13, key: 14, configuration: 15 } as const;
-export const caTypes: ReadonlySet<number> = new Set(Object.values(recordType));
 const recordsMax = 1024;
 /** WebCrypto lacks the curve P-224. */
 const unusableBits = 224;
@@ -15,7 +18,7 @@ const unusableBits = 224;
 export class ConsulCa {
   readonly #records: { readonly type: number; readonly fields: Fields }[] = [];
 
-  /** Takes a record of one of the {@link caTypes}. Throws `Malformed`. */
+  /** Takes a record of a root, a key or the configuration. Throws `Malformed`. */
   add(type: number, value: Value): void {
     if (this.#records.push({ type, fields: new Fields(value) }) > recordsMax)
       throw new Malformed(`its CA has more than ${recordsMax} records`);
@@ -23,16 +26,16 @@ export class ConsulCa {
 
   /** "foreign" stands for a CA that cannot sign here, such as Vault. Throws `Malformed`. */
   record(): CaRecord | "foreign" | undefined {
-    const roots = this.#all(recordType.root);
+    const roots = this.#all(recordType.caRoot);
     const active = roots.find((fields) => fields.flag("Active"));
-    const [configured] = this.#all(recordType.configuration);
+    const [configured] = this.#all(recordType.caConfiguration);
     if (active === undefined || configured === undefined) return undefined;
     const configuration = decodeCaConfiguration(configured);
     const root = { ...decodeRoot(active), clusterId: configured.text("ClusterID") };
     const signer = this.#signerOf(root);
     if (signer === undefined || root.keyKind.bits === unusableBits || configurationFault(configuration) !== undefined)
       return "foreign";
-    const overlap = 2 * settingsOf(configuration).leafTtl;
+    const overlap = overlapOf(configuration);
     const retired = roots
       .filter((fields) => fields.text("ID") !== root.id)
       .map((fields) => ({ root: decodeRoot(fields), trustedUntil: (timeField(fields, "RotatedOutAt") ?? 0) + overlap }))
@@ -44,18 +47,52 @@ export class ConsulCa {
       retired,
       configuration,
       createIndex: configuration.createIndex,
-      modifyIndex: Math.max(root.modifyIndex, configuration.modifyIndex),
+      modifyIndex: Math.max(root.modifyIndex, configuration.modifyIndex, signer.unsigned("ModifyIndex")),
     };
   }
 
   /** A secondary datacenter keeps the keys of its earlier configurations, too. */
   #signerOf({ cert }: CaRootRecord): Fields | undefined {
-    return this.#all(recordType.key)
-      .filter((fields) => fields.text("RootCert") === cert && fields.text("PrivateKey") !== "")
+    return this.#all(recordType.caKey)
+      .filter((fields) => fields.text("RootCert").trim() === cert.trim() && fields.text("PrivateKey") !== "")
       .sort((left, right) => right.unsigned("ModifyIndex") - left.unsigned("ModifyIndex"))[0];
   }
 
   #all(wanted: number): readonly Fields[] {
     return this.#records.flatMap(({ type, fields }) => (type === wanted ? [fields] : []));
   }
+}
+
+/** The records that {@link ConsulCa} reads. */
+export function* caRecords(ca: CaRecord, crypto: Crypto): Generator<ConsulRecord> {
+  const { root, retired, configuration, intermediate } = ca;
+  yield [recordType.caRoot, writeRoot(root, root.id, encodeTime)];
+  for (const { root: old, trustedUntil } of retired) {
+    const rotatedOut = encodeTime(trustedUntil - overlapOf(configuration));
+    yield [recordType.caRoot, { ...writeRoot(old, root.id, encodeTime), RotatedOutAt: rotatedOut }];
+  }
+  // Consul finds the key by this digest of its configuration. Later versions have another digest,
+  // but also look for this one. Without a match, Consul would make a new root.
+  const { privateKey, rootCert } = settingsOf(configuration);
+  const digest = crypto.sha256().update(utf8(`${privateKey},${rootCert},${intermediate === ""}`));
+  const key = { PrivateKey: ca.key, RootCert: root.cert, IntermediateCert: intermediate };
+  const id = toHex(digest.digest()).replace(/..(?!$)/g, "$&:");
+  yield [recordType.caKey, { ID: id, ...key, CreateIndex: ca.createIndex, ModifyIndex: ca.modifyIndex }];
+  yield [
+    recordType.caConfiguration,
+    {
+      ClusterID: root.clusterId,
+      Provider: configuration.provider,
+      Config: encodeJsonObject(configuration.config),
+      State: encodeMap(configuration.state),
+      ForceWithoutCrossSigning: configuration.isForced,
+      CreateIndex: configuration.createIndex,
+      ModifyIndex: configuration.modifyIndex,
+    },
+  ];
+}
+
+/** How long a root stays trusted after it was replaced. */
+function overlapOf(configuration: CaConfiguration): number {
+  return 2 * settingsOf(configuration).leafTtl;
 }

@@ -3,9 +3,7 @@
  *
  *   gzip( tar( meta.json, state.bin, SHA256SUMS ) )                      Consul 1.8, snapshot/archive.go
  *
- * The container is the same as Consul's, so either program can inspect and verify the other's
- * archives. `state.bin` differs: Consul writes its tables in msgpack, Proconsul writes the stream
- * of its catalog (core/catalog/snapshot/snapshot.ts).
+ * Consul and Proconsul restore each other's archives. consul-records.ts describes `state.bin`.
  *
  * Archives are written and read as streams. The caller compresses and decompresses them with what
  * its platform offers. This file handles the bytes inside, and reports errors with Consul's texts.
@@ -13,10 +11,13 @@
 import type { Crypto } from "../ports/crypto.ts";
 import { type Bytes, emptyBytes, equalBytes, concat, fromHex, text, toHex, utf8 } from "../types/bytes.ts";
 import { AgentError, messageOf, rejected } from "../types/errors.ts";
+import type { JsonObject } from "../types/json.ts";
 import { type TarEntry, tarEnd, tarHeader, TarFault, tarPadding, TarReader } from "./tar.ts";
 
 /** The largest compressed archive file. It is held in memory. */
 export const archiveBytesMax = 512 * 1024 * 1024;
+/** The largest state. Its records repeat their field names, so it is larger than its rows. */
+export const stateBytesMax = 4 * 1024 * 1024 * 1024;
 const metaBytesMax = 1024 * 1024;
 /** Consul has the same limit for this list. */
 const sumsBytesMax = 10_000;
@@ -31,6 +32,8 @@ export interface ArchiveMeta {
   readonly servers: readonly { readonly id: string; readonly address: string; readonly voter: boolean }[];
   /** The size of state.bin in bytes. */
   readonly size: number;
+  /** The release of Proconsul that wrote the archive. Absent if Consul wrote it. */
+  readonly release?: string;
 }
 
 /**
@@ -195,7 +198,12 @@ async function readWhole(reader: TarReader, entry: TarEntry, bytesMax: number): 
 }
 
 function formatMeta(meta: ArchiveMeta): string {
-  return `${JSON.stringify({
+  return `${JSON.stringify({ ...raftMeta(meta), Proconsul: meta.release })}\n`;
+}
+
+/** The fields by which Consul's Raft library describes a snapshot. */
+export function raftMeta(meta: ArchiveMeta): JsonObject {
+  return {
     Version: meta.version,
     ID: meta.id,
     Index: meta.index,
@@ -208,7 +216,7 @@ function formatMeta(meta: ArchiveMeta): string {
     },
     ConfigurationIndex: 1,
     Size: meta.size,
-  })}\n`;
+  };
 }
 
 function parseMeta(json: Bytes): ArchiveMeta {
@@ -240,6 +248,7 @@ function parseMeta(json: Bytes): ArchiveMeta {
       voter: server?.["Suffrage"] === 0,
     })),
     size: whole("Size"),
+    ...(typeof fields["Proconsul"] === "string" && { release: fields["Proconsul"] }),
   };
 }
 

@@ -1,61 +1,101 @@
 /** Reads the state inside an archive and verifies it, for a restore and for the command line. */
-import { restoreBytesMax } from "../catalog/snapshot/restore.ts";
 import { snapshotFormat, SnapshotReader } from "../catalog/snapshot/snapshot.ts";
 import { Tables } from "../catalog/tables/tables.ts";
 import { Watches } from "../catalog/tables/watch.ts";
+import { inPieces } from "../codec/byte-transform.ts";
 import type { ByteSource } from "../codec/value-stream.ts";
+import type { Compression } from "../ports/compression.ts";
 import type { Crypto } from "../ports/mod.ts";
 import { type Bytes, concat, text } from "../types/bytes.ts";
 import { rejected } from "../types/errors.ts";
-import { type ConsulStateSurvey, looksLikeConsulState, surveyConsulState } from "./consul-state.ts";
-import { type ArchiveMeta, readArchive } from "./format.ts";
+import type { Row } from "./consul-records.ts";
+import { type ArchiveMeta, decompressed, readArchive, stateBytesMax } from "./format.ts";
 import { Pipe } from "./pipe.ts";
+import { looksLikeConsulState, type StateSurvey, surveyState, translateState } from "./read-state.ts";
 
 /** The name of the format is within this many bytes from the start of a catalog snapshot. */
 const formatWithinBytes = 64;
 
-/** The format of the state in an archive. */
-export type StateKind = { readonly kind: "ours" } | { readonly kind: "consul"; readonly survey: ConsulStateSurvey };
+/** Returns the uncompressed archive from its start, each time that it is called. */
+export type ArchiveSource = () => AsyncIterable<Bytes>;
+
+/** The archive in a file, which is compressed with gzip. */
+export function archiveIn(file: Bytes, compression: Compression): ArchiveSource {
+  return () => decompressed(file, (content) => compression.gunzip(inPieces(content)));
+}
+
+/** An archive whose checksums are right. */
+export interface VerifiedArchive {
+  readonly meta: ArchiveMeta;
+  /** Undefined for a snapshot of the catalog itself, as earlier releases of Proconsul saved it. */
+  readonly survey: StateSurvey | undefined;
+  /** Why the state cannot be restored. The archive may still be a good backup of Consul. */
+  readonly refusal?: unknown;
+}
+
+/** Reads an archive to its end. Throws `rejected` with Consul's text if it is corrupt. */
+export async function verifyArchive(crypto: Crypto, archive: ArchiveSource): Promise<VerifiedArchive> {
+  const { meta, result } = await readState(crypto, archive(), async (source) => {
+    // An error of the whole archive takes precedence over an error in its state. So the archive is
+    // always read to its end.
+    const found = await surveyAny(source).then(
+      (survey) => ({ survey }),
+      (refusal: unknown) => ({ survey: undefined, refusal }),
+    );
+    while ((await source.read()) !== undefined);
+    return found;
+  });
+  return { meta, ...result };
+}
 
 /**
- * Applies the checks of a restore, without a server. Of Consul's archives only the checksums are
- * verified: such a file is a good backup of Consul, even if Proconsul does not keep all of it.
+ * Throws `rejected` unless the whole state can be restored, or with `partial` a safe part of it.
  */
-export async function checkArchive(crypto: Crypto, archive: AsyncIterable<Bytes>): Promise<ArchiveMeta> {
-  const { meta } = await verify(crypto, archive, async (kind, source) => {
-    const reader = kind === "ours" ? new SnapshotReader(new Tables(new Watches()), "check-only") : undefined;
-    for await (const piece of allOf(source)) reader?.push(piece);
-    reader?.finish();
-  });
-  return meta;
+export function requireRestorable({ survey, refusal }: VerifiedArchive, partial: boolean, partialFlag: string): void {
+  if (refusal !== undefined) throw refusal;
+  if (partial || survey === undefined || survey.leftBehind.size === 0) return;
+  throw rejected(
+    `Cannot restore the snapshot: it holds what Proconsul does not keep: ${listLeftBehind(survey)}. Remove them in Consul and save again, or leave them behind (${partialFlag})`,
+  );
 }
 
-/** Leaves the rows of our own format to the catalog, which checks them as they arrive. */
-export async function kindOfState(kind: StateKind["kind"], source: ByteSource): Promise<StateKind> {
-  if (kind === "consul") return { kind, survey: await surveyConsulState(source) };
-  while ((await source.read()) !== undefined);
-  return { kind };
+export function listLeftBehind({ leftBehind }: StateSurvey): string {
+  return [...leftBehind].map(([name, count]) => `${name} (${count})`).join(", ");
 }
 
-/** Reads an archive to its end, and gives the state inside it to `examine`, with its format. */
-export async function verify<State>(
+/** Reads the archive again, and gives its state to `consume` as a snapshot of the catalog. */
+export async function readRows<Result>(
   crypto: Crypto,
-  archive: AsyncIterable<Bytes>,
-  examine: (kind: StateKind["kind"], source: ByteSource) => Promise<State>,
-): Promise<{ readonly meta: ArchiveMeta; readonly state: State }> {
-  const { meta, result } = await readState(crypto, archive, async (source) => {
-    // An error of the whole archive takes precedence over an error in its state. So the rest of the
-    // archive is read before the latter is thrown.
-    try {
-      const start = await startOf(source);
-      return { kind: "read", state: await examine(formatOf(start), followed(start, source)) } as const;
-    } catch (error) {
-      while ((await source.read()) !== undefined);
-      return { kind: "fault", error } as const;
-    }
+  archive: ArchiveSource,
+  { survey, onRow }: Pick<VerifiedArchive, "survey"> & { readonly onRow?: ((row: Row) => void) | undefined },
+  consume: (frames: AsyncIterable<Bytes>) => Promise<Result>,
+): Promise<Result> {
+  const frames = (source: ByteSource) => (survey === undefined ? allOf(source) : translateState(source, survey, crypto, onRow));
+  return (await readState(crypto, archive(), (source) => consume(frames(source)))).result;
+}
+
+/** Applies the checks of a restore to every row, without a server. Throws what a restore would. */
+export async function checkRows(
+  crypto: Crypto,
+  archive: ArchiveSource,
+  { survey, refusal }: VerifiedArchive,
+  onRow?: (row: Row) => void,
+): Promise<void> {
+  if (refusal !== undefined) throw refusal;
+  await readRows(crypto, archive, { survey, onRow }, async (frames) => {
+    const reader = new SnapshotReader(new Tables(new Watches()), "check-only");
+    for await (const frame of frames) reader.push(frame);
+    reader.finish();
   });
-  if (result.kind === "fault") throw result.error;
-  return { meta, state: result.state };
+}
+
+async function surveyAny(source: ByteSource): Promise<StateSurvey | undefined> {
+  const start = await startOf(source);
+  if (looksLikeConsulState(start)) return surveyState(followed(start, source));
+  if (text(start.subarray(0, formatWithinBytes)).includes(snapshotFormat)) return undefined;
+  throw rejected(
+    "Cannot restore the snapshot: its state is neither Proconsul's nor Consul's. Use a file of `consul snapshot save`",
+  );
 }
 
 async function startOf(source: ByteSource): Promise<Bytes> {
@@ -67,14 +107,6 @@ async function startOf(source: ByteSource): Promise<Bytes> {
     if (length >= formatWithinBytes) break;
   }
   return concat(parts);
-}
-
-function formatOf(start: Bytes): StateKind["kind"] {
-  if (looksLikeConsulState(start)) return "consul";
-  if (text(start.subarray(0, formatWithinBytes)).includes(snapshotFormat)) return "ours";
-  throw rejected(
-    "Cannot restore the snapshot: its state is neither Proconsul's nor Consul's. Use a file of `consul snapshot save`",
-  );
 }
 
 /** Returns `start`, then everything that `source` returns. */
@@ -93,7 +125,7 @@ function followed(start: Bytes, source: ByteSource): ByteSource {
  * Reads an archive while `consume` reads the state inside it. Rejects with the first error of the
  * two.
  */
-export async function readState<Result>(
+async function readState<Result>(
   crypto: Crypto,
   archive: AsyncIterable<Bytes>,
   consume: (state: ByteSource) => Promise<Result>,
@@ -102,7 +134,7 @@ export async function readState<Result>(
   const consumed = consume(pipe);
   consumed.catch((error: unknown) => pipe.abandon(error));
   try {
-    const meta = await readArchive(crypto, archive, { stateBytesMax: restoreBytesMax, onState: (piece) => pipe.write(piece) });
+    const meta = await readArchive(crypto, archive, { stateBytesMax, onState: (piece) => pipe.write(piece) });
     pipe.end();
     return { meta, result: await consumed };
   } catch (error) {
@@ -112,6 +144,6 @@ export async function readState<Result>(
   }
 }
 
-export async function* allOf(source: ByteSource): AsyncGenerator<Bytes> {
+async function* allOf(source: ByteSource): AsyncGenerator<Bytes> {
   for (let piece = await source.read(); piece !== undefined; piece = await source.read()) yield piece;
 }

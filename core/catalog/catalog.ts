@@ -117,6 +117,12 @@ export class Catalog {
     return this.#logIndex + this.#offset;
   }
 
+  /** True until the first leader of the cluster has begun its work, or a snapshot is restored. */
+  get isNew(): boolean {
+    // Data of format 1 has no record of its leaders, but always the settings of autopilot.
+    return this.#tables.changes.leader === undefined && this.autopilot === undefined;
+  }
+
   /** ID of the restore that has begun and has not ended. */
   get restoringId(): string | undefined {
     return this.#restoring?.id;
@@ -318,6 +324,7 @@ export class Catalog {
    * at the same entry of the log.
    */
   #restore(command: RestoreCommand): CommandResult {
+    if ("onlyIfNew" in command && !this.isNew) throw new CommandRejected("Cannot restore: the cluster has state already");
     if (command.kind === "restoreBegin") {
       this.#restoring = new PendingRestore(command.id, new Tables(this.watches), this.#tables);
       return done;

@@ -406,6 +406,8 @@ function logging(values: Values) {
 function switches(values: Values) {
   return {
     snapshotCopy: values.flag("snapshot_copy"),
+    restore: values.text("restore"),
+    restorePartial: values.flag("restore_partial"),
     autoReloadConfig: values.flag("auto_reload_config"),
     pidFile: values.text("pid_file"),
     enableDebug: values.flag("enable_debug"),

@@ -218,6 +218,9 @@ export interface AgentConfig {
   readonly autoReloadConfig: boolean;
   /** See snapshot-copy.ts. Implies `server` and `bootstrap`. */
   readonly snapshotCopy: boolean;
+  /** The snapshot file with which a new cluster begins, or "". */
+  readonly restore: string;
+  readonly restorePartial: boolean;
   readonly pidFile: string;
   readonly enableDebug: boolean;
   readonly disableUpdateCheck: boolean;

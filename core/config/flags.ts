@@ -90,6 +90,8 @@ const rows: readonly Row[] = [
   ["read-replica", "bool", "read_replica", "Makes this server a read replica, which answers reads but does not vote."],
   ["recursor", "list", "recursors", "A DNS server to ask about names outside the domain. May be given several times."],
   ["rejoin", "bool", "rejoin_after_leave", "Join the former cluster again, although this agent had left it."],
+  ["restore", "string", "restore", "A snapshot with which a new cluster begins. Nothing is answered before it is restored. A cluster that has state ignores it."],
+  ["restore-partial", "bool", "restore_partial", "With -restore: leave behind what Proconsul does not keep, instead of refusing the snapshot."],
   ["retry-interval", "duration", "retry_interval", "The time between attempts to join."],
   ["retry-interval-wan", "duration", "retry_interval_wan", "The time between attempts to join other datacenters."],
   ["retry-join", "list", "retry_join", "The address of an agent to join, tried until it works. May be given several times."],

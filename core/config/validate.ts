@@ -48,6 +48,11 @@ export async function validateConfig(config: AgentConfig, options: ValidateOptio
   checkDns(config);
   checkCache(config.cache);
   checkSnapshotCopy(config);
+  refuseUnless(
+    config.restore === "" || (config.server && !config.readReplica),
+    "'restore' needs a server that votes. Give it to the servers of the new cluster",
+  );
+  refuseUnless(config.restore !== "" || !config.restorePartial, "'restore_partial' needs 'restore', which names the snapshot");
   checkBootstrap(config, warnings);
   checkLimits(config, options.host);
   const meta = metaFault(config.nodeMeta);

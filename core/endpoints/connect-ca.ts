@@ -20,33 +20,33 @@ export const caRoots: ReadMethod<"caRoots"> = {
   decodeAnswer: decodeRoots,
 };
 
+type RootStruct<Time> = Readonly<Record<string, Time | string | number | bigint | boolean | readonly string[] | null>>;
+
 interface RootsStruct<Time> {
-  readonly [field: string]:
-    | string
-    | readonly Readonly<Record<string, Time | string | number | bigint | boolean | readonly string[] | null>>[];
+  readonly [field: string]: string | readonly RootStruct<Time>[];
 }
 
 /** The roots of the CA as Consul's struct, for JSON and for RPC. */
 export function writeRoots<Time>({ roots, activeId, trustDomain }: Roots, time: (time: EpochMillis) => Time): RootsStruct<Time> {
+  return { ActiveRootID: activeId, TrustDomain: trustDomain, Roots: roots.map((root) => writeRoot(root, activeId, time)) };
+}
+
+export function writeRoot<Time>(root: CaRootRecord, activeId: string, time: (time: EpochMillis) => Time): RootStruct<Time> {
   return {
-    ActiveRootID: activeId,
-    TrustDomain: trustDomain,
-    Roots: roots.map((root) => ({
-      ID: root.id,
-      Name: root.name,
-      SerialNumber: BigInt(root.serial),
-      SigningKeyID: root.keyId,
-      ExternalTrustDomain: root.clusterId,
-      NotBefore: time(root.notBefore),
-      NotAfter: time(root.notAfter),
-      RootCert: root.cert,
-      IntermediateCerts: root.intermediates.length === 0 ? null : root.intermediates,
-      Active: root.id === activeId,
-      PrivateKeyType: root.keyKind.type,
-      PrivateKeyBits: root.keyKind.bits,
-      CreateIndex: root.createIndex,
-      ModifyIndex: root.modifyIndex,
-    })),
+    ID: root.id,
+    Name: root.name,
+    SerialNumber: BigInt(root.serial),
+    SigningKeyID: root.keyId,
+    ExternalTrustDomain: root.clusterId,
+    NotBefore: time(root.notBefore),
+    NotAfter: time(root.notAfter),
+    RootCert: root.cert,
+    IntermediateCerts: root.intermediates.length === 0 ? null : root.intermediates,
+    Active: root.id === activeId,
+    PrivateKeyType: root.keyKind.type,
+    PrivateKeyBits: root.keyKind.bits,
+    CreateIndex: root.createIndex,
+    ModifyIndex: root.modifyIndex,
   };
 }
 

@@ -28,6 +28,7 @@ export const sections: readonly { readonly title: string; readonly commands: rea
       "force-leave",
       "operator",
       "snapshot",
+      "migrate",
       "rtt",
       "troubleshoot",
     ],
@@ -59,6 +60,7 @@ const kvHistory = verbsOf(() => import("./commands/kv-history.ts"));
 const policy = verbsOf(() => import("./commands/acl-policy.ts"));
 const raft = verbsOf(() => import("./commands/operator-raft.ts"));
 const rendezvousToken = verbsOf(() => import("./commands/rendezvous-token.ts"));
+const migrate = verbsOf(() => import("./commands/migrate.ts"));
 const role = verbsOf(() => import("./commands/acl-role.ts"));
 const services = verbsOf(() => import("./commands/services.ts"));
 const snapshot = verbsOf(() => import("./commands/snapshot.ts"));
@@ -163,6 +165,9 @@ const rows: readonly (readonly [path: string, synopsis: string, does: Entry["doe
   ["logout", "Destroy a token made by login", () => load(import("./commands/logout.ts"))],
   ["maint", "Take a node or service out of discovery", () => load(import("./commands/maint.ts"))],
   ["members", "List the members of the cluster", () => load(import("./commands/members.ts"))],
+  ["migrate", "Move a cluster from Consul, or back", "group"],
+  ["migrate back", "Prepare a server's data directory for Consul", migrate("back")],
+  ["migrate check", "Report what will move from a running Consul cluster", migrate("check")],
   ["monitor", "Follow the agent's log", () => load(import("./commands/monitor.ts"))],
   ["operator", "Raft and autopilot", "group"],
   ["operator autopilot", "Automatic management of the servers", "group"],

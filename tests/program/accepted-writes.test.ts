@@ -6,7 +6,7 @@ import { generateKeyPairSync } from "node:crypto";
 import { gunzipSync } from "node:zlib";
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import { createRuntime } from "../../adapters/node/runtime.ts";
-import { checkArchive } from "../../core/archive/verify.ts";
+import { checkRows, verifyArchive } from "../../core/archive/verify.ts";
 import { type Encodable, Float } from "../../core/codec/msgpack.ts";
 import { encodeTime } from "../../core/endpoints/wire/values.ts";
 import { RpcClient } from "../../core/rpc/client.ts";
@@ -211,7 +211,7 @@ class Server {
     async function* archive() {
       yield new Uint8Array(gunzipSync(file));
     }
-    await checkArchive(runtime.crypto, archive());
+    await checkRows(runtime.crypto, archive, await verifyArchive(runtime.crypto, archive));
     return file;
   }
 

@@ -50,6 +50,7 @@ export function createLeader({ clock, catalog, write, members = () => [], announ
   return {
     leader: new Leader({
       routines: () => [],
+      initialRestore: { run: async () => {}, awaitsMembers: false },
       ...given,
       sessions,
       autopilot: idle,

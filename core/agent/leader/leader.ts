@@ -32,7 +32,7 @@ import type { Autopilot } from "./autopilot.ts";
 import type { HealthWatch } from "./health.ts";
 import type { Identities } from "./identities.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
-import { Reconciliation } from "./reconcile.ts";
+import { Reconciliation, type ReconciliationOptions } from "./reconcile.ts";
 import type { Sessions } from "./sessions.ts";
 import { Tombstones } from "./tombstones.ts";
 import type { LeaderRoutine } from "../../plugin/server.ts";
@@ -61,6 +61,7 @@ export interface LeaderOptions {
   readonly sessions: Sessions;
   readonly autopilot: Pick<Autopilot, "start" | "look" | "stop">;
   readonly health: Pick<HealthWatch, "start" | "stop">;
+  readonly initialRestore: ReconciliationOptions["initialRestore"] & { run(): Promise<void> };
 }
 
 export class Leader {
@@ -114,7 +115,9 @@ export class Leader {
   }
 
   async #attempt(stage: number, onLeading: () => void): Promise<void> {
-    const { raft, members, clock } = this.#options;
+    const { raft, members, clock, initialRestore } = this.#options;
+    await initialRestore.run();
+    if (stage !== this.#stage) return;
     const begun = clock.monotonic();
     this.#barriers.add(1);
     await raft.write(this.#barrier());

@@ -42,6 +42,7 @@ export interface ReconciliationOptions {
   readonly raft: Pick<LeaderRaft, "write">;
   readonly members: Pick<Members, "members">;
   readonly identities: Pick<Identities, "objection">;
+  readonly initialRestore: { readonly awaitsMembers: boolean };
 }
 
 /** The latest state of a member. `reaped` means that gossip has forgotten it. */
@@ -165,6 +166,7 @@ export class Reconciliation {
       .evaluate({ kind: "checksInState", state: "any" })
       .answer.flatMap(({ checkId, node }) => (checkId === serfHealthId && !known.has(node.toLowerCase()) ? [node] : []));
     this.#unknown = new Set(unknown);
+    if (this.#options.initialRestore.awaitsMembers) return;
     for (const node of unknown) {
       if (!this.#leading) return;
       if (!unknownBefore.has(node) || overtaken.has(node)) continue;

@@ -24,6 +24,7 @@ import { Members } from "../members/members.ts";
 import { AutopilotOperations } from "./autopilot.ts";
 import { serverCluster } from "./cluster.ts";
 import { Datacenters } from "./datacenters.ts";
+import { InitialRestore } from "./initial-restore.ts";
 import { RaftNode } from "./raft/raft-node.ts";
 import { PeerCalls, raftStatsOf } from "./peer-calls.ts";
 import { MemoryBudget } from "./memory-budget.ts";
@@ -103,6 +104,7 @@ function createStores({ runtime, config, currentConfig, denials }: RoleOptions, 
     clock,
     currentConfig,
     catalog,
+    isNew: () => catalog.isNew,
     queryCache,
     datacenters,
     metrics: storeMetrics,
@@ -121,13 +123,15 @@ function createStores({ runtime, config, currentConfig, denials }: RoleOptions, 
 }
 
 /** The work that only the leader does. */
-function createLeadership(options: RoleOptions, logger: Logger, consensus: Consensus, { sessions }: Stores) {
-  const { config, currentConfig, nodeId } = options;
-  const { clock, metrics, alarms } = options.runtime;
+function createLeadership(options: RoleOptions, logger: Logger, consensus: Consensus, { sessions, store }: Stores) {
+  const { runtime, config, currentConfig, nodeId, onFullSyncNeeded } = options;
+  const { clock, crypto, metrics, alarms } = runtime;
   const { catalog, state, raft, budget, members, identities, peers, requests, calls } = consensus;
   const shared = { clock, logger: logger.child("autopilot"), nodeId, config, currentConfig, catalog, raft, identities };
   const autopilot = new Autopilot({ ...shared, members, peers, requests });
   const health = new HealthWatch({ ...shared, metrics, calls });
+  const archives = new Archives({ clock, crypto, logger, catalog, store, raft, onRestored: onFullSyncNeeded });
+  const initialRestore = new InitialRestore({ runtime, config, logger, catalog, members, raft, archives });
   const leader = new Leader({
     clock,
     logger,
@@ -142,23 +146,24 @@ function createLeadership(options: RoleOptions, logger: Logger, consensus: Conse
     sessions,
     autopilot,
     health,
+    initialRestore,
     routines: () => options.extensions(leaderRoutines),
   });
   state.onApplied((command, result) => leader.onApplied(command, result));
-  return { autopilot, health, leader };
+  state.onApplied((command) => initialRestore.onApplied(command));
+  return { autopilot, health, archives, initialRestore, leader };
 }
 
 /** The interfaces for plugins, for operators, and for callers on the server port. */
 function createApis(options: RoleOptions, logger: Logger, consensus: Consensus, stores: Stores, leadership: Leadership) {
-  const { config, currentConfig, nodeId, onFullSyncNeeded } = options;
+  const { config, currentConfig, nodeId } = options;
   const { clock, crypto, compression } = options.runtime;
   const { catalog, raft, members, identities, datacenters, calls } = consensus;
   const { store, acl, aclStore } = stores;
-  const { autopilot, health } = leadership;
+  const { autopilot, health, archives } = leadership;
   const cluster = serverCluster({ nodeId, members, identities, datacenters, raft, store, autopilot, health, calls });
   const autopilotOperations = new AutopilotOperations({ config, catalog, store, health, raft, calls, datacenters });
   const keyring = new KeyringOperations({ acl, config, members, datacenters });
-  const archives = new Archives({ clock, crypto, logger, catalog, store, raft, onRestored: onFullSyncNeeded });
   const snapshots = compression && new RoutedArchives({ config, here: new ArchiveFiles(archives, compression), datacenters });
   const endpoints = rpcEndpoints({
     clock,
@@ -174,5 +179,5 @@ function createApis(options: RoleOptions, logger: Logger, consensus: Consensus, 
     raftStats: () => raftStatsOf(raft),
     fireEvent: (name, payload) => members.fireEvent(name, payloadNamed(name, payload)),
   });
-  return { cluster, autopilotOperations, keyring, archives, snapshots, endpoints };
+  return { cluster, autopilotOperations, keyring, snapshots, endpoints };
 }

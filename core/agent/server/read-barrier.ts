@@ -8,6 +8,7 @@
  */
 import type { Consistency } from "../../api/store.ts";
 import type { Clock } from "../../ports/clock.ts";
+import { noLeader } from "../../types/errors.ts";
 import { checkedInteger, type LogIndex, type Millis } from "../../types/ids.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 import type { CancelMode, LeaderForwarder } from "./forward.ts";
@@ -22,6 +23,8 @@ export interface ReadBarrierOptions {
     RaftNode,
     "leader" | "leaseValid" | "isSoleVoter" | "appliedIndex" | "commitIndex" | "readIndex" | "whenApplied"
   >;
+  /** True while the leader must not vouch for its catalog (initial-restore.ts). */
+  readonly isNew: () => boolean;
   readonly forwarder: LeaderForwarder;
   readonly requests: Pick<PeerRequests, "ask">;
   readonly metrics: Pick<StoreMetrics, "consistentRead">;
@@ -43,7 +46,8 @@ export class ReadBarrier {
 
   /** Returns true if the catalog may answer now. */
   mayAnswerNow(consistency: Consistency): boolean {
-    const { raft } = this.#options;
+    const { raft, isNew } = this.#options;
+    if (!this.#caughtUp && isNew()) return false;
     switch (consistency) {
       case "stale":
         return this.#caughtUp || this.mayAnswerNow("default");
@@ -82,7 +86,8 @@ export class ReadBarrier {
 
   /** Returns an index, as the leader. A catalog that has applied it is fresh enough. */
   async readIndex(consistent: boolean): Promise<LogIndex> {
-    const { raft } = this.#options;
+    const { raft, isNew } = this.#options;
+    if (isNew()) throw noLeader();
     return !consistent && raft.leaseValid() ? raft.commitIndex : raft.readIndex();
   }
 

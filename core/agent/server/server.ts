@@ -1,11 +1,12 @@
 /**
  * The server role: starts, connects and stops the components that assemble.ts builds.
  *
- *   raft/            the Raft node, its state machine, and recovery
- *   store.ts         reads and writes of the catalog; forward.ts sends them to the leader
- *   listener.ts      the server port; rpc.ts has its methods
- *   peer-*.ts        requests to the other servers of the cluster
- *   datacenters.ts   requests to remote datacenters
+ *   raft/               the Raft node, its state machine, and recovery
+ *   store.ts            reads and writes of the catalog; forward.ts sends them to the leader
+ *   listener.ts         the server port; rpc.ts has its methods
+ *   peer-*.ts           requests to the other servers of the cluster
+ *   datacenters.ts      requests to remote datacenters
+ *   initial-restore.ts  a new cluster that begins with a snapshot
  */
 import type { AclApi } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
@@ -93,7 +94,7 @@ export class Server implements Role {
   }
 
   async start(): Promise<void> {
-    const { bootstrap, peers, raft, members, datacenters } = this.#components;
+    const { bootstrap, peers, raft, members, datacenters, initialRestore } = this.#components;
     this.#addExtensions();
     await bootstrap.load();
     peers.start({
@@ -118,6 +119,7 @@ export class Server implements Role {
       port,
     );
     await raft.start(members.serverAddress(), {
+      onFirstStart: () => initialRestore.checkFile(),
       onLeading: (leading) => this.#onLeading(leading),
       onLeader: (leader) => this.#onLeader(leader),
       onConfiguration: () => this.#connectServers(),
@@ -162,7 +164,11 @@ export class Server implements Role {
 
   /** Resolves when the catalog accepts writes, and the leader routines have started. */
   async ready(): Promise<void> {
-    await this.#components.store.write({ kind: "barrier" });
+    const { store, catalog } = this.#components;
+    await store.write({ kind: "barrier" }).catch((error: unknown) => {
+      // The initial restore may take longer than a write waits.
+      if (catalog.restoringId === undefined) throw error;
+    });
     await this.#established;
   }
 

@@ -62,6 +62,8 @@ export interface ServerStoreOptions {
   readonly clock: Clock;
   readonly currentConfig: () => AgentConfig;
   readonly catalog: Catalog;
+  /** True while the catalog may still be replaced (initial-restore.ts). Requests wait meanwhile. */
+  readonly isNew: () => boolean;
   readonly queryCache: QueryCache;
   readonly datacenters: { store(datacenter: string): StoreApi };
   readonly metrics: StoreMetrics;
@@ -71,13 +73,7 @@ export interface ServerStoreOptions {
   readonly requests: Pick<PeerRequests, "ask">;
 }
 
-const allowedInCopy: ReadonlySet<Command["kind"]> = new Set([
-  "barrier",
-  "restoreBegin",
-  "restoreChunk",
-  "restoreEnd",
-  "restoreDiscard",
-]);
+const restoreKinds: ReadonlySet<Command["kind"]> = new Set(["restoreBegin", "restoreChunk", "restoreEnd", "restoreDiscard"]);
 
 type ServedRequest = Extract<ServerRequest, { readonly kind: "write" | "writePiece" | "readIndex" | "renewSession" }>;
 
@@ -228,7 +224,7 @@ export class ServerStore implements StoreApi {
     const options = directed(command, given, this.#options.currentConfig());
     const remote = this.#remote(options.datacenter);
     if (remote !== undefined) return remote.write(command, options);
-    if (!allowedInCopy.has(command.kind)) requireWritable(this.#options.currentConfig());
+    if (command.kind !== "barrier" && !restoreKinds.has(command.kind)) requireWritable(this.#options.currentConfig());
     const data = encodeCommand(command);
     if (this.#options.raft.isLeader()) {
       try {
@@ -304,7 +300,8 @@ export class ServerStore implements StoreApi {
 
   /** `data` is the encoded command. */
   async #propose(command: Command, data: Bytes): Promise<unknown> {
-    const { raft, budget, clock, metrics } = this.#options;
+    const { raft, budget, clock, metrics, isNew } = this.#options;
+    if (isNew() && !restoreKinds.has(command.kind)) throw noLeader();
     const admitted = budget.admit(command, data.length);
     const begun = clock.monotonic();
     const result = await raft.write(admitted, admitted === command ? data : encodeCommand(admitted));
@@ -319,7 +316,8 @@ export class ServerStore implements StoreApi {
    * failed.
    */
   async #renewHere(id: string): Promise<boolean> {
-    const { sessions, raft, clock, metrics } = this.#options;
+    const { sessions, raft, clock, metrics, isNew } = this.#options;
+    if (isNew()) throw noLeader();
     if (!raft.leaseValid()) await raft.readIndex();
     const begun = clock.monotonic();
     const renewed = sessions.renew(id);

@@ -97,12 +97,12 @@ export interface AutopilotCommand {
  * and the restore is forgotten. The current state stays in use until `restoreEnd` succeeds.
  */
 export type RestoreCommand =
-  /** Begins a restore. An earlier one that has not ended is forgotten. */
-  | { readonly kind: "restoreBegin"; readonly id: string }
+  /** An earlier restore is forgotten. `onlyIfNew` refuses the step unless `Catalog.isNew` holds. */
+  | { readonly kind: "restoreBegin"; readonly id: string; readonly onlyIfNew?: true }
   /** `at` is the number of bytes before this chunk. */
   | { readonly kind: "restoreChunk"; readonly id: string; readonly at: number; readonly bytes: Bytes }
   /** `length` is the number of bytes in all chunks together. */
-  | { readonly kind: "restoreEnd"; readonly id: string; readonly length: number }
+  | { readonly kind: "restoreEnd"; readonly id: string; readonly length: number; readonly onlyIfNew?: true }
   /** Forgets the restore. Harmless when there is none. */
   | { readonly kind: "restoreDiscard"; readonly id: string };
 

@@ -75,12 +75,15 @@ const plainTables = [
  */
 export interface CatalogSnapshot extends Iterable<Bytes> {
   readonly lastIndex: LogIndex;
+  readonly kvIndex: LogIndex;
+  /** The rows of each table, for a reader that does not want frames. It must call `release`. */
+  readonly tables: Readonly<Record<string, Iterable<unknown>>>;
   /** May be called again. */
   release(): void;
 }
 
 type Header = readonly [name: string, version: unknown, lastIndex: unknown, kvIndex: unknown, offset?: unknown];
-type KvRow = readonly [
+export type KvRow = readonly [
   key: string,
   value: Bytes,
   flags: number | bigint,
@@ -125,12 +128,20 @@ export function takeSnapshot(tables: Tables, extras: SnapshotExtras, onRelease: 
   const history = tables.history.freeze();
   const { rules } = tables.history;
   const log = extras.isForArchive === true ? undefined : tables.changes.freeze();
-  const lockDelays = tables.lockDelays.entries();
-  const plain = [
-    ...plainTables.map((name) => [name, tables[name].freeze()] as const),
-    ["invites", extras.isForArchive === true ? [] : tables.joinCodes.freeze()],
-    ...aclTableNames.map((name) => [name, tables.acl[name].freeze()] as const),
-  ] as const;
+  const rows: CatalogSnapshot["tables"] = {
+    indexes: indexes.entries(),
+    ...Object.fromEntries(plainTables.map((name) => [name, tables[name].freeze().values()])),
+    invites: extras.isForArchive === true ? [] : tables.joinCodes.freeze().values(),
+    ...Object.fromEntries(aclTableNames.map((name) => [name, tables.acl[name].freeze().values()])),
+    lockDelays: tables.lockDelays.entries().values(),
+    tombstones: kv.tombstones(),
+    kv: kvRows(kv.records()),
+    historyRules: rules,
+    history: kvRows(log === undefined ? enabledBy(rules, history.records()) : history.records()),
+    changeLog: log === undefined ? [] : [log.head],
+    changes: changeRows(log?.changes() ?? []),
+    restoring,
+  };
   let open = true;
   const release = (): void => {
     if (!open) return;
@@ -145,28 +156,17 @@ export function takeSnapshot(tables: Tables, extras: SnapshotExtras, onRelease: 
     try {
       yield frame([snapshotFormat, snapshotVersion, lastIndex, kvIndex, offset]);
       let count = 1;
-      const rows = function* (): Generator<Bytes> {
-        yield* batches("indexes", indexes.entries());
-        for (const [name, table] of plain) yield* batches(name, table.values());
-        yield* batches("lockDelays", lockDelays.values());
-        yield* batches("tombstones", kv.tombstones());
-        yield* batches("kv", kvRows(kv.records()));
-        yield* batches("historyRules", rules);
-        yield* batches("history", kvRows(log === undefined ? enabledBy(rules, history.records()) : history.records()));
-        yield* batches("changeLog", log === undefined ? [] : [log.head]);
-        yield* batches("changes", changeRows(log?.changes() ?? []));
-        yield* batches("restoring", restoring);
-      };
-      for (const bytes of rows()) {
-        count++;
-        yield bytes;
-      }
+      for (const [name, table] of Object.entries(rows))
+        for (const bytes of batches(name, table)) {
+          count++;
+          yield bytes;
+        }
       yield frame(["end", count]);
     } finally {
       release();
     }
   }
-  return { lastIndex, release, [Symbol.iterator]: frames };
+  return { lastIndex, kvIndex, tables: rows, release, [Symbol.iterator]: frames };
 }
 
 function* enabledBy(rules: readonly HistoryRule[], versions: Iterable<KvRecord>): Generator<KvRecord> {
@@ -195,7 +195,8 @@ function* changeRows(changes: Iterable<LoggedChange>): Generator<ChangeRow> {
   }
 }
 
-function* batches(table: string, rows: Iterable<unknown>): Generator<Bytes> {
+/** Yields the rows as frames. */
+export function* batches(table: string, rows: Iterable<unknown>): Generator<Bytes> {
   let batch: unknown[] = [];
   let size = 0;
   for (const row of rows) {
@@ -219,6 +220,11 @@ export function frame(value: unknown): Bytes {
   new DataView(bytes.buffer).setUint32(0, encoded.length);
   bytes.set(encoded, lengthBytes);
   return bytes;
+}
+
+/** Decodes one frame. Its byte strings are views of `bytes`. */
+export function unframed(bytes: Bytes): unknown {
+  return decodeInPlace(bytes.subarray(lengthBytes), "a frame of rows");
 }
 
 /**
@@ -427,7 +433,7 @@ export class SnapshotReader {
   }
 }
 
-function kvRecord(
+export function kvRecord(
   [key, value, flags, lockIndex, session, createIndex, modifyIndex, time = 0, author]: KvRow,
   authors: AuthorRuns,
 ): KvRecord {

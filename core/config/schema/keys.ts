@@ -471,6 +471,8 @@ const ownRows: readonly Row[] = [
   ["kv_history.prefixes[].prefix", "string", none, "yes", "built"],
   ["read_threads", "int", 0, "no", "unsupported"],
   ["snapshot_copy", "bool", false, "no", "built", "snapshot-copy"],
+  ["restore", "string", "", "no", "built", "restore"],
+  ["restore_partial", "bool", false, "no", "built", "restore-partial"],
   ["reported_version", "string", consulVersion, "no", "built"],
 ];
 

@@ -1,17 +1,16 @@
 /** `consul snapshot`: saves, inspects and restores the servers' state. */
-import { archiveBytesMax, type ArchiveMeta, decompressed } from "../../../core/archive/format.ts";
+import { archiveBytesMax } from "../../../core/archive/format.ts";
 import { type Bytes, toHex } from "../../../core/types/bytes.ts";
 import { openApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { CommandError, complain, defineCommand, orFail, say } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { isStream } from "../output-path.ts";
-import { inPieces } from "../../../core/codec/byte-transform.ts";
-import { checkArchive } from "../../../core/archive/verify.ts";
+import { archiveIn, checkRows, type VerifiedArchive, verifyArchive } from "../../../core/archive/verify.ts";
 import { switchFlag } from "../flags.ts";
 
 /** Only the owner may read the file, because it contains all data. */
-const ownerOnly = 0o600;
+export const ownerOnly = 0o600;
 
 const save = defineCommand({
   usage: "consul snapshot save [options] FILE",
@@ -19,6 +18,9 @@ const save = defineCommand({
 Writes everything the servers hold at one moment to FILE: keys, nodes, services, checks, sessions. The file is written beside
 it first, read back and verified, and only then takes the name: FILE is never half a snapshot. A pipe or a device is written to.
 A symbolic link is replaced, not followed.
+
+There is one format, Consul's. Consul restores the file, and ignores what only Proconsul keeps in it: the history of keys, and
+who wrote them when. Consul 1.8 must not be given config entries of later versions; the command says so if there are any.
 
 The leader answers, so that nothing acknowledged is missing; with -stale any server does, even without a leader.`,
   examples: [
@@ -38,7 +40,7 @@ The leader answers, so that nothing acknowledged is missing; with -stale any ser
     );
     if (!(await isStream(host, file))) await replaceFile(context, file, body);
     else {
-      await orFail("Error verifying snapshot", verifySnapshot(context, body));
+      warnOfLaterKinds(context, await orFail("Error verifying snapshot", verifySnapshot(context, body)));
       if (file === standardOutput) host.stdout(body);
       else await orFail("Error writing snapshot", host.writeFile(file, body));
     }
@@ -59,11 +61,12 @@ async function replaceFile(context: CliContext, file: string, content: Bytes): P
   const unverified = `${file}.${toHex(crypto.randomBytes(8))}.unverified`;
   try {
     await orFail("Error writing unverified snapshot file", host.createFile(unverified, content, ownerOnly));
-    await orFail(
+    const verified = await orFail(
       "Error verifying snapshot file",
       readSnapshotFile(context, unverified).then((saved) => verifySnapshot(context, saved)),
     );
     await orFail(`Error renaming ${JSON.stringify(unverified)} to ${JSON.stringify(file)}`, host.renameFile(unverified, file));
+    warnOfLaterKinds(context, verified);
   } catch (error) {
     await host.removeFile(unverified).catch(() => {});
     throw error;
@@ -82,7 +85,9 @@ agent. Snapshots of the original Consul can be inspected as well.`,
   async run({ context, args }) {
     const file = fileArgument(args);
     const content = await readSnapshotFile(context, file);
-    const meta = await orFail("Error verifying snapshot", verifySnapshot(context, content));
+    const verified = await orFail("Error verifying snapshot", verifySnapshot(context, content));
+    const { meta } = verified;
+    warnOfLaterKinds(context, verified);
     const rows: readonly (readonly [string, string | number])[] = [
       ["ID", meta.id],
       ["Size", meta.size],
@@ -105,11 +110,11 @@ current state is lost: save it first. The file is verified as a whole before any
 Agents bring what they registered back by themselves. Blocking queries return, and what is written from then on gets indexes
 above all in the snapshot.
 
-FILE may come from the original Consul, version 1.8: keys, nodes, services, checks, sessions and locks are taken over.`,
+FILE may come from Consul 1.8 to 1.21. If it holds something that Proconsul does not keep, it is refused, and the error names that.`,
   examples: [{ purpose: "Go back to a backup", line: "consul snapshot restore backup.snap" }],
   flags: {
     partial: switchFlag(
-      "Of a snapshot of the original Consul, restore what is kept here and leave the rest behind: tokens without an accessor, network areas, a CA in Vault or AWS. Without it such a snapshot is refused. For a server of the datacenter itself.",
+      "Of a snapshot of the original Consul, restore what is kept here and leave the rest behind: peerings, API gateways, virtual IPs, a CA in Vault or AWS. Without it such a snapshot is refused. For a server of the datacenter itself.",
     ),
     ...clientAndServerFlags,
   },
@@ -127,14 +132,14 @@ FILE may come from the original Consul, version 1.8: keys, nodes, services, chec
 export const commands = { save, inspect, restore };
 
 /** Returns the FILE argument, which all `snapshot` commands take. */
-function fileArgument(args: readonly string[]): string {
+export function fileArgument(args: readonly string[]): string {
   const [file] = args;
   if (file === undefined) throw new CommandError("Missing FILE argument");
   if (args.length > 1) throw new CommandError(`Too many arguments (expected 1, got ${args.length})`);
   return file;
 }
 
-async function readSnapshotFile(context: CliContext, file: string): Promise<Bytes> {
+export async function readSnapshotFile(context: CliContext, file: string): Promise<Bytes> {
   const failed = "Error opening snapshot file";
   const size = (await orFail(failed, context.host.stat(file)))?.size ?? 0;
   if (size > archiveBytesMax) throw new CommandError(`${failed}: ${file} exceeds ${archiveBytesMax} bytes`);
@@ -143,11 +148,20 @@ async function readSnapshotFile(context: CliContext, file: string): Promise<Byte
 
 /**
  * Verifies a whole snapshot file, and its rows as a restore would. Rejects with Consul's text if it
- * is corrupt. Accepts files of the original Consul as well.
+ * is corrupt. Of a file that Consul wrote, only the checksums count: it is a good backup of Consul,
+ * even if Proconsul cannot restore it.
  */
-export function verifySnapshot(context: CliContext, file: Bytes): Promise<ArchiveMeta> {
-  return checkArchive(
-    context.crypto,
-    decompressed(file, (content) => context.compression.gunzip(inPieces(content))),
-  );
+export async function verifySnapshot({ crypto, compression }: CliContext, file: Bytes): Promise<VerifiedArchive> {
+  const archive = archiveIn(file, compression);
+  const verified = await verifyArchive(crypto, archive);
+  const isOfEarlierRelease = verified.survey === undefined && verified.refusal === undefined;
+  if (isOfEarlierRelease || verified.meta.release !== undefined) await checkRows(crypto, archive, verified);
+  return verified;
+}
+
+/** Consul 1.8 stops for good if it is given a kind that it does not know. */
+export function warnOfLaterKinds(context: CliContext, { meta, survey }: VerifiedArchive): void {
+  if (meta.release === undefined || survey === undefined || survey.laterKinds.size === 0) return;
+  const kinds = [...survey.laterKinds].join(", ");
+  complain(context, `Note: this snapshot has config entries that Consul 1.8 crashes on (${kinds}). Consul 1.21 restores it.`);
 }

@@ -36,6 +36,10 @@ Servers:
   bootstrap: Lets this server make itself the leader of a new cluster. At most one server of a
     datacenter may have it.
   read_replica: Makes this server receive the log and answer reads, without a vote.
+  restore: The path of a snapshot with which a new cluster begins. The servers answer nothing from the
+    catalog before it is restored. A cluster that has state ignores this key.
+  restore_partial: Lets `restore` leave behind what Proconsul does not keep, instead of refusing the
+    snapshot.
   snapshot_copy: Makes this agent a read-only server without gossip, which answers from the snapshot
     that `consul snapshot restore` gives it.
   performance.raft_multiplier: Scales Raft's timeouts, from 1 to 10. The heartbeat and election

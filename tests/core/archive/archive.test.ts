@@ -77,9 +77,12 @@ class World {
   }
 
   restore(archive: Bytes): Promise<void> {
-    return this.snapshots.restore(async function* () {
-      yield archive;
-    }, false);
+    return this.snapshots.restore(
+      async function* () {
+        yield archive;
+      },
+      { partial: false },
+    );
   }
 
   value(key: string): string | undefined {
@@ -112,7 +115,10 @@ describe("an operator's snapshot", () => {
       world.snapshots.save({ stale: true }),
       /^AgentError: Raft error when taking snapshot: nothing new to snapshot/,
     );
-    world.apply(set("a", "1"));
+    world.apply({
+      kind: "barrier",
+      office: { leader: { node: "s", term: 1 }, time: 0, retention: world.catalog.past.retention },
+    });
     const saved = await world.snapshots.save({ stale: true });
     assert.deepEqual(saved.meta, { index: 101, knownLeader: false, lastContact: 5000 });
     saved.release();

@@ -1,9 +1,10 @@
 /** Odd CAs in archives. tests/interop/connect-ca.test.ts has real ones. */
-import { ConsulCa } from "../../../core/archive/consul-ca.ts";
+import { ConsulCa, caRecords } from "../../../core/archive/consul-ca.ts";
 import type { CaRecord } from "../../../core/catalog/model/ca-records.ts";
 import { faultOf } from "../../../core/catalog/snapshot/rows.ts";
 import { decode, encode } from "../../../core/codec/msgpack.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 
 function imported({ Provider = "consul", PrivateKeyBits = 256, RootCert = "root" } = {}) {
   const ca = new ConsulCa();
@@ -20,9 +21,17 @@ describe("the CA in an archive", () => {
       assert.equal(imported(odd), "foreign");
   });
 
+  it("is written so that it reads back the same, with its retired roots", () => {
+    const ca = imported() as CaRecord;
+    const written = { ...ca, retired: [{ root: { ...ca.root, id: "old" }, trustedUntil: 1_800_000_000_000 }] };
+    const read = new ConsulCa();
+    for (const [type, value] of caRecords(written, createCrypto())) read.add(type, decode(encode(value)));
+    assert.deepEqual(read.record(), written);
+  });
+
   it("is refused if a part of it would fail a later request", () => {
     const ca = imported() as CaRecord;
-    const fault = (change: object) => faultOf("ca", { ...ca, ...change }, 1, undefined as never);
+    const fault = (change: object) => faultOf("ca", { ...ca, ...change }, 3, undefined as never);
     assert.equal(fault({}), undefined);
     for (const root of [{ serial: "x" }, { notAfter: 1e20 }, { intermediates: [1] }])
       assert.ok(fault({ root: { ...ca.root, ...root } }));

@@ -10,6 +10,10 @@ import { AgentError } from "../../../core/types/errors.ts";
 import { type Bytes, compareAsUtf8, concat, equalBytes } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { anyCommand, anyKvOp, sessionIds } from "./random-commands.ts";
+import { createCrypto } from "../../../adapters/node-api/crypto.ts";
+import { surveyState, translateState } from "../../../core/archive/read-state.ts";
+import { writeState } from "../../../core/archive/write-state.ts";
+import { sourceOf } from "../../../core/codec/value-stream.ts";
 
 const history = fc.array(anyCommand, { maxLength: 60 });
 
@@ -98,6 +102,24 @@ describe("the catalog, whatever was applied", () => {
         const reader = new SnapshotReader(new Tables(new Watches()), "untrusted");
         for (const frame of applied(commands).snapshot("operator")) reader.push(frame);
         reader.finish();
+      }),
+    );
+  });
+
+  it("comes back from Consul's format with every row as it was", async () => {
+    const crypto = createCrypto();
+    const rowsOf = (catalog: Catalog) => {
+      const { tables, kvIndex } = catalog.snapshot("operator");
+      return { kvIndex, tables: Object.entries(tables).map(([name, rows]) => [name, [...rows]]) };
+    };
+    await fc.assert(
+      fc.asyncProperty(history, async (commands) => {
+        const catalog = applied(commands);
+        const state = concat([...writeState(catalog.snapshot("operator"), crypto)]);
+        const frames: Bytes[] = [];
+        for await (const frame of translateState(sourceOf(state), await surveyState(sourceOf(state)), crypto)) frames.push(frame);
+        const [after, before] = [rowsOf(restored(frames)), rowsOf(restored([...catalog.snapshot("operator")]))];
+        assert.deepEqual(withoutUndefined(after), withoutUndefined(before));
       }),
     );
   });
@@ -302,3 +324,8 @@ describe("the catalog, whatever was applied", () => {
     assert.throws(() => catalog.snapshot());
   });
 });
+
+/** A field that is undefined means the same as a missing one. */
+function withoutUndefined(value: unknown): unknown {
+  return JSON.parse(JSON.stringify(value, (_, inner) => (typeof inner === "bigint" ? `${inner}` : inner)));
+}

@@ -75,6 +75,20 @@ describe("restoring an operator's snapshot", () => {
     assert.deepEqual([server.value("a"), server.value("b"), server.value("c")], ["1", "2", undefined]);
   });
 
+  it("at the start of a cluster is refused once a leader has begun its work, at whichever step", () => {
+    const origin = new Server();
+    origin.apply(set("a", "old"));
+    const steps = restoring(origin.backup()).map((step): Command => ({ ...step, onlyIfNew: true }) as Command);
+    const { retention } = origin.catalog.past;
+    const begun: Command = { kind: "barrier", office: { leader: { node: "s", term: 2 }, time: 0, retention } };
+    for (let at = 0; at < steps.length; at++) {
+      const server = new Server();
+      const result = server.apply(...steps.slice(0, at), begun, set("a", "new"), ...steps.slice(at));
+      assert.deepEqual([rejected(result), server.value("a")], ["Cannot restore: the cluster has state already", "new"]);
+    }
+    assert.deepEqual(new Server().apply(...steps), { kind: "done" });
+  });
+
   it("gives any state back as it was", () => {
     fc.assert(
       fc.property(history, history, fc.integer({ min: 1, max: 300 }), (before, after, size) => {

@@ -661,6 +661,8 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
   watches: [],
   autoReloadConfig: false,
   snapshotCopy: false,
+  restore: "",
+  restorePartial: false,
   plugins: [],
   pidFile: "",
   enableDebug: true,

@@ -113,13 +113,13 @@ describe("the check of `snapshot save` and `snapshot inspect`", () => {
     await verify(await save(agent));
     agent.apply({ kind: "kv", op: { op: "set", key: "mine", value: utf8("x"), flags: -1 }, now: 0 });
     const archive = await save(agent);
-    const reason = /the row "mine" of kv has a wrong field flags/;
+    const reason = /record \d+ \(type 2, "mine"\): Flags is not a whole number/;
     await assert.rejects(verify(archive), reason);
     assert.match(await (await ask(agent, { method: "PUT", target, body: archive })).text(), reason);
   });
 
   it("accepts an archive of Consul with records that Proconsul does not keep", async () => {
-    assert.equal((await verify(consulsWithArea)).version, 1);
+    assert.equal((await verify(consulsWithArea)).meta.version, 1);
   });
 });
 
@@ -285,7 +285,7 @@ describe("PUT /v1/snapshot", () => {
     for (let byte = 0; byte < 512; byte++) sum += byte >= 148 && byte < 156 ? 32 : (header[at + byte] as number);
     header.set(utf8(`${sum.toString(8).padStart(6, "0")}\0 `), at + 148);
     const response = await ask(agent, { method: "PUT", target, body: new Uint8Array(gzipSync(header)) });
-    assert.match(await response.text(), /8589934591 bytes exceed the limit of 1073741824$/);
+    assert.match(await response.text(), /8589934591 bytes exceed the limit of 4294967296$/);
   });
 
   it("one at a time", async () => {

@@ -28,7 +28,7 @@ import {
 } from "../../../raft/messages.ts";
 import { commandBytesMax, cut, wholeBytesMax } from "../../../raft/pieces.ts";
 import type { RaftMachine } from "../../../raft/raft.ts";
-import type { StoredState } from "../../../raft/recovery.ts";
+import { isUntouched, type StoredState } from "../../../raft/recovery.ts";
 import type { RaftStatus } from "../../../raft/status.ts";
 import { decodeMessage, encodeMessage } from "../../../raft/wire.ts";
 import { Turns } from "../../../time/turns.ts";
@@ -65,6 +65,8 @@ export interface RaftNodeOptions {
 }
 
 export interface RaftNodeEvents {
+  /** Awaited if this server has no data, before it writes any. A rejection ends the start. */
+  readonly onFirstStart: () => Promise<void>;
   /** Called when this server begins or ceases to lead. */
   readonly onLeading: (leading: boolean) => void;
   /** Called when another server leads, or none. */
@@ -100,7 +102,7 @@ export class RaftNode {
   async start(address: Address, events: RaftNodeEvents): Promise<void> {
     const { runtime, storage, nodeId, peers, state } = this.#options;
     const at = formatAddress(address);
-    const machine = await this.#load(at);
+    const machine = await this.#load(at, events);
     this.#machine = machine;
     const log = new ElectionLog(this.#logger, { id: nodeId, address: at }, () => this.servers());
     this.#driver = new RaftDriver({
@@ -375,7 +377,7 @@ export class RaftNode {
     return this.#driver;
   }
 
-  async #load(address: string): Promise<RaftMachine> {
+  async #load(address: string, events: RaftNodeEvents): Promise<RaftMachine> {
     const { runtime, storage, config, nodeId, sockets, logger, state } = this.#options;
     const isAlone = config.bootstrap || config.devMode || !sockets;
     if (isAlone && config.readReplica)
@@ -389,14 +391,11 @@ export class RaftNode {
       limits: limitsOf(config, this.#options.logBytesMax),
       ...(isAlone ? { bootstrap: { servers: [{ id: nodeId, address, voter: true }] } } : {}),
       now: runtime.clock.monotonic(),
-      ...(config.dataDir === undefined
-        ? {}
-        : {
-            recover: async (held: StoredState) => {
-              await refuseForeignLog(storage.files, held);
-              return recover({ files: storage.files, logger }, held);
-            },
-          }),
+      recover: async (held: StoredState) => {
+        if (config.dataDir !== undefined) await refuseForeignLog(storage.files, held);
+        if (isUntouched(held)) await events.onFirstStart();
+        return config.dataDir === undefined ? undefined : recover({ files: storage.files, logger }, held);
+      },
     }).catch(startFailed);
     if (snapshot !== undefined) {
       await state.restore(storage.snapshots.read(snapshot));

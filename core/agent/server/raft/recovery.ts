@@ -116,6 +116,6 @@ const foreignLog = "raft/raft.db";
 export async function refuseForeignLog(files: Pick<FileStore, "list">, held: StoredState): Promise<void> {
   if (!isUntouched(held) || !(await files.list(foreignLog)).includes(foreignLog)) return;
   throw new AgentError("config-invalid", {
-    message: `the data directory holds a log of the original Consul (${foreignLog}), which cannot be read here. Save a snapshot with the original, start with an empty data directory, and restore it: docs/guides/moving.md`,
+    message: `the data directory holds a log of the original Consul (${foreignLog}), which cannot be read here. Save a snapshot with the original, move the folder raft away, and start with -restore FILE: docs/guides/moving.md`,
   });
 }

@@ -15,6 +15,7 @@ function world() {
   const members: Member[] = [];
   /** How long the log takes to write an entry. */
   const disk = { delay: 0 };
+  const initialRestore = { awaitsMembers: false };
   let index = 10;
   const write = async (command: Command): Promise<CommandResult> => {
     if (disk.delay > 0) await new Promise<void>((resolve) => void clock.after(disk.delay, resolve));
@@ -28,6 +29,7 @@ function world() {
     config: { datacenter: "dc1", nodeName: "s1" },
     members: { members: () => [...members] },
     identities: { objection: () => undefined },
+    initialRestore,
     raft: { write },
   });
   const establish = async (): Promise<void> => {
@@ -44,7 +46,7 @@ function world() {
         const id = catalog.evaluate({ kind: "nodeServices", node }).answer?.node.id ?? "";
         return `${node} ${status} ${id.slice(-1)}`;
       });
-  return { clock, catalog, reconciliation, members, disk, health, establish };
+  return { clock, catalog, reconciliation, members, disk, initialRestore, health, establish };
 }
 
 const idEndingIn = (digit: number): string => `00000000-0000-0000-0000-00000000000${digit}`;
@@ -68,6 +70,21 @@ describe("what a leader says of the members", () => {
     assert.deepEqual(health(), ["a passing 1", "b passing 2"]);
     await clock.advance(1000);
     assert.deepEqual(health(), ["a passing 1"]);
+  });
+
+  it("a node of the snapshot with which the cluster began stays while it may still be looking for the servers", async () => {
+    const { clock, reconciliation, members, initialRestore, health, establish } = world();
+    members.push(client("a", 1));
+    await establish();
+    reconciliation.stop();
+    members.pop();
+    initialRestore.awaitsMembers = true;
+    await establish();
+    await clock.advance(200_000);
+    assert.deepEqual(health(), ["a passing 1"]);
+    initialRestore.awaitsMembers = false;
+    await clock.advance(10_000);
+    assert.deepEqual(health(), []);
   });
 
   it("a node that comes back between two polls stays", async () => {

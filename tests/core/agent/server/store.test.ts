@@ -68,6 +68,7 @@ class Follower {
     });
     this.store = new ServerStore({
       budget: { admit: (command: Command) => command },
+      isNew: () => false,
       catalog,
       clock,
       queryCache,
@@ -157,6 +158,7 @@ describe("a leader's renewal of a session", () => {
     const group = { isLeader: () => true, leader: () => "self", leaseValid: () => leaseValid, readIndex };
     const store = new ServerStore({
       budget: { admit: (command: Command) => command },
+      isNew: () => false,
       clock,
       raft: group as unknown as ServerStoreOptions["raft"],
       sessions: { renew: (id: string) => renewed.push(id) > 0 },
@@ -203,6 +205,7 @@ describe("a write that reaches the leader through another server", () => {
     const proposed: unknown[] = [];
     const store = new ServerStore({
       budget: { admit: (command: Command) => command },
+      isNew: () => false,
       clock,
       catalog: new Catalog(),
       metrics: new StoreMetrics(noMetrics),
@@ -479,6 +482,7 @@ describe("a leader whose disk is behind those of its followers", () => {
       Object.defineProperty(raft, "appliedIndex", { get: () => this.applied });
       this.store = new ServerStore({
         budget: { admit: (command: Command) => command },
+        isNew: () => false,
         catalog: follower.catalog,
         clock: follower.clock,
         queryCache: {} as ServerStoreOptions["queryCache"],

@@ -4,11 +4,12 @@ import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { fc } from "../../support/property.ts";
-import { looksLikeConsulState, surveyConsulState, translateConsulState } from "../../../core/archive/consul-state.ts";
+import { looksLikeConsulState, surveyState, translateState } from "../../../core/archive/read-state.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import { readArchive } from "../../../core/archive/format.ts";
 import { sourceOf } from "../../../core/codec/value-stream.ts";
-import { encode } from "../../../core/codec/msgpack.ts";
+import { packed } from "../../../core/rpc/packed.ts";
+import { type Encodable, encode } from "../../../core/codec/msgpack.ts";
 import { type Bytes, concat } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -27,9 +28,9 @@ async function captured(): Promise<Bytes> {
 }
 
 async function translated(state: Bytes): Promise<Bytes> {
-  const survey = await surveyConsulState(sourceOf(state));
+  const survey = await surveyState(sourceOf(state));
   const frames: Bytes[] = [];
-  for await (const frame of translateConsulState(sourceOf(state), survey, createCrypto())) frames.push(frame);
+  for await (const frame of translateState(sourceOf(state), survey, createCrypto())) frames.push(frame);
   return concat(frames);
 }
 
@@ -40,7 +41,7 @@ describe("a state of the original Consul", () => {
   });
 
   it("is surveyed: its indexes, and what is not kept here", async () => {
-    const survey = await surveyConsulState(sourceOf(await captured()));
+    const survey = await surveyState(sourceOf(await captured()));
     assert.deepEqual([survey.lastIndex, survey.kvIndex], [19, 16]);
     assert.deepEqual(Object.fromEntries(survey.leftBehind), {});
     assert.deepEqual(Object.fromEntries(survey.indexes), {
@@ -70,12 +71,56 @@ describe("a state of the original Consul", () => {
   it("may have settings of servers that are newer than its last index", async () => {
     const settings = encode({ MaxTrailingLogs: 7, CreateIndex: 4, ModifyIndex: 99 });
     const state = concat([await captured(), Uint8Array.of(9), settings]);
-    assert.equal((await surveyConsulState(sourceOf(state))).lastIndex, 99);
+    assert.equal((await surveyState(sourceOf(state))).lastIndex, 99);
     const catalog = new Catalog();
     const restoring = catalog.restore();
     restoring.push(await translated(state));
     restoring.finish();
     assert.deepEqual([catalog.autopilot?.maxTrailingLogs, catalog.autopilot?.modifyIndex], [7, 99]);
+  });
+
+  const extended = async (type: number, value: Encodable) => concat([await captured(), Uint8Array.of(type), encode(value)]);
+  const entry = (kind: string, Entry: Encodable) => packed(kind, { Entry });
+  const transparent = {
+    ID: "p",
+    Service: "p",
+    Kind: "connect-proxy",
+    Proxy: { DestinationServiceName: "a", Mode: "transparent" },
+  };
+  const leftBehind: readonly (readonly [name: string, type: number, value: Encodable])[] = [
+    ["peerings", 35, "any bytes"],
+    ["nodes, services and checks imported from peers", 0, { Node: "far", PeerName: "other" }],
+    ["nodes, services and checks imported from peers", 0, { Node: "far", Service: { ID: "db", PeerName: "other" } }],
+    ["virtual IPs for transparent proxies", 0, { Node: "n", Service: transparent }],
+    ["prepared queries that name a peer", 7, { Service: { Failover: { Targets: [{ Peer: "other" }] } } }],
+    ["config entries of the kind api-gateway", 22, entry("api-gateway", {})],
+    ["logins with auth methods of the type aws-iam", 27, { Name: "aws", Type: "aws-iam" }],
+    ["keys that are not UTF-8", 2, { Key: Uint8Array.of(0xff) }],
+    ["records of a later Consul with the type 50", 50, {}],
+    ["records of Consul Enterprise with the type 69", 69, {}],
+  ];
+  for (const [name, type, value] of leftBehind)
+    it(`names ${name}`, async () => {
+      const survey = await surveyState(sourceOf(await extended(type, value)));
+      assert.deepEqual([...survey.leftBehind], [[name, 1]]);
+    });
+
+  it("does not make a peer's node a local one", async () => {
+    assert.deepEqual(await translated(await extended(0, { Node: "far", PeerName: "other" })), await translated(await captured()));
+  });
+
+  it("is refused if leaving a record behind, or restoring it, could widen a right", async () => {
+    const refusals: readonly (readonly [type: number, value: Encodable, reason: RegExp])[] = [
+      [17, { AccessorID: "a", Namespace: "team" }, /\(type 17, "a"\): it is in the namespace "team" of Consul Enterprise/],
+      [2, { Key: "k", Partition: "team" }, /\(type 2, "k"\): it is in the partition "team"/],
+      [22, entry("service-intentions", { Name: "db", Sources: 1 }), /\(type 22\): Sources is not a list/],
+    ];
+    for (const [type, value, reason] of refusals) await assert.rejects(translated(await extended(type, value)), reason);
+  });
+
+  it("may have an unfinished write, whose map has numbers as keys", async () => {
+    const chunks = Uint8Array.of(29, 0x81, 0x07, 0xc0);
+    assert.deepEqual(await translated(concat([await captured(), chunks])), await translated(await captured()));
   });
 
   it("that is broken anywhere is refused, or is another state; it never fails otherwise", async () => {

@@ -1,0 +1,108 @@
+/**
+ * `consul agent -restore FILE`: a new cluster begins with the state of a snapshot.
+ *
+ * No server answers from the catalog while it is new (`Catalog.isNew`), because every answer needs
+ * the leader's word first. The first leader restores the file before it begins its other work. If
+ * it fails, the catalog is still new, and the next leader starts again. A cluster that has state
+ * never restores, so the flag may stay in a unit file.
+ *
+ * A server with a file announces that in a tag. A leader without one hands over to such a server.
+ */
+import type { Archives } from "../../archive/archive.ts";
+import { type ArchiveSource, archiveIn, checkRows, requireRestorable, verifyArchive } from "../../archive/verify.ts";
+import { archiveBytesMax } from "../../archive/format.ts";
+import type { Catalog } from "../../catalog/catalog.ts";
+import type { Command } from "../../catalog/model/commands.ts";
+import type { AgentConfig } from "../../config/config.ts";
+import type { Logger, Runtime } from "../../ports/mod.ts";
+import { AgentError, messageOf } from "../../types/errors.ts";
+import type { Millis } from "../../types/ids.ts";
+import type { Members } from "../members/members.ts";
+import { serverOf } from "../members/servers.ts";
+import type { RaftNode } from "./raft/raft-node.ts";
+import { readTimeout } from "./read-barrier.ts";
+
+/** How long the agents in the snapshot have to find the new servers. They try every 30 seconds. */
+const rejoinTimeout: Millis = 300_000;
+
+export interface InitialRestoreOptions {
+  readonly runtime: Pick<Runtime, "clock" | "crypto" | "compression" | "host" | "name">;
+  readonly config: Pick<AgentConfig, "restore" | "restorePartial" | "datacenter">;
+  readonly logger: Logger;
+  readonly catalog: Pick<Catalog, "isNew">;
+  readonly members: Pick<Members, "members">;
+  readonly raft: Pick<RaftNode, "readIndex" | "whenApplied" | "transferLeadership">;
+  readonly archives: Pick<Archives, "restore">;
+}
+
+export class InitialRestore {
+  readonly #options: InitialRestoreOptions;
+  #isRestoring = false;
+  #rejoinDeadline: Millis = Number.NEGATIVE_INFINITY;
+
+  constructor(options: InitialRestoreOptions) {
+    this.#options = options;
+  }
+
+  /** Called before a server without data starts Raft. Rejects with `config-invalid`. */
+  async checkFile(): Promise<void> {
+    const { config, runtime } = this.#options;
+    if (config.restore === "") return;
+    try {
+      const archive = await this.#open();
+      const verified = await verifyArchive(runtime.crypto, archive);
+      requireRestorable(verified, config.restorePartial, "-restore-partial");
+      await checkRows(runtime.crypto, archive, verified);
+    } catch (cause) {
+      throw new AgentError("config-invalid", { message: `-restore ${config.restore}: ${messageOf(cause)}`, cause });
+    }
+  }
+
+  /**
+   * The first step of a leader. Rejects if the cluster must have a snapshot, and still lacks it.
+   */
+  async run(): Promise<void> {
+    const { config, logger, catalog, members, raft, archives } = this.#options;
+    const holders = members
+      .members("lan")
+      .filter((member) => member.tags["restore"] === "1" && member.status !== "left" && serverOf(member, config.datacenter));
+    if (config.restore === "" && holders.length === 0) return;
+    // After a restart, the catalog looks new until the log is applied.
+    await raft.whenApplied(await raft.readIndex(), readTimeout);
+    if (!catalog.isNew) {
+      if (config.restore !== "") logger.log("info", "the cluster has state already; not restoring", { file: config.restore });
+    } else if (config.restore !== "") {
+      // This server may lose its leadership meanwhile, and its successor may finish first.
+      await archives.restore(await this.#open(), { partial: config.restorePartial, onlyIfNew: true });
+    } else {
+      const holder = holders.find(({ status }) => status === "alive");
+      if (holder !== undefined) await raft.transferLeadership(holder.tags["id"]);
+      throw new Error(
+        `waiting for a server with -restore to restore its snapshot: ${holders.map(({ name }) => name).join(", ")}`,
+      );
+    }
+  }
+
+  /** Called at every server for each command that it has applied. */
+  onApplied({ kind }: Command): void {
+    if (kind === "restoreBegin") this.#isRestoring = this.#options.catalog.isNew;
+    if (kind === "restoreEnd" && this.#isRestoring)
+      this.#rejoinDeadline = this.#options.runtime.clock.monotonic() + rejoinTimeout;
+  }
+
+  /**
+   * True while gossip may not have met all nodes of the snapshot. Removing those would end their
+   * sessions, and free locks whose holders still run.
+   */
+  get awaitsMembers(): boolean {
+    return this.#options.runtime.clock.monotonic() < this.#rejoinDeadline;
+  }
+
+  async #open(): Promise<ArchiveSource> {
+    const { runtime, config } = this.#options;
+    const { host, compression } = runtime;
+    if (host === undefined || compression === undefined) throw new Error(`the runtime "${runtime.name}" cannot read files`);
+    if (((await host.stat(config.restore))?.size ?? 0) > archiveBytesMax) throw new Error(`it exceeds ${archiveBytesMax} bytes`);
+    return archiveIn(await host.readFile(config.restore), compression);
+  }
+}

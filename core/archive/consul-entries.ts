@@ -1,0 +1,69 @@
+/**
+ * Config entries and intentions in the state of an archive.
+ *
+ * Consul 1.8 has a record for each intention. Later versions have an entry for each destination,
+ * and convert the old records, which then replace the entry. So a state has only one of the two
+ * forms: that of 1.8, unless it holds something that 1.8 cannot restore anyway. Neither form has
+ * everything of our rows, so Proconsul writes those too, and skips its own converted records.
+ */
+import type { ConfigEntryRecord, IntentionRecord } from "../catalog/model/connect-records.ts";
+import { Fields, textOf } from "../codec/fields.ts";
+import type { Value } from "../codec/msgpack.ts";
+import { entryShapes } from "../connect/entry-schema.ts";
+import { legacyView } from "../connect/intentions.ts";
+import { entryRecordOf, intentionsKind, intentionsOf } from "../connect/service-intentions.ts";
+import { encodeEntryRecord, requestedEntry } from "../endpoints/wire/config-entry.ts";
+import { decodeIntention, encodeIntention } from "../endpoints/wire/intention.ts";
+import { packed, Unpacker, unpackedArgs } from "../rpc/packed.ts";
+import { additionalRows, additions, type ConsulRecord, recordType, type Translation } from "./consul-records.ts";
+
+/** The kinds that Proconsul keeps, and Consul 1.8 does not know. */
+const laterKinds: ReadonlySet<string> = new Set(["mesh", "jwt-provider", intentionsKind]);
+
+/** Throws `Malformed` for an entry that cannot be read. Its loss might widen a right. */
+export function entryRows(value: Value): Translation {
+  const kind = textOf(new Unpacker(value).next(), "the kind");
+  if (!Object.hasOwn(entryShapes, kind)) return { lost: `config entries of the kind ${kind}` };
+  const request = new Fields(unpackedArgs(value));
+  const later = laterKinds.has(kind) ? { laterKind: kind } : {};
+  if (request.flag(additions)) return later;
+  const record = requestedEntry(request);
+  const { entry, ...indexes } = record;
+  if (entry.Kind !== intentionsKind) return { ...later, rows: [["configEntries", record]] };
+  return { ...later, rows: intentionsOf(entry).map((row) => ["intentions", { ...row, ...indexes }]) };
+}
+
+export function intentionRows(fields: Fields): Translation {
+  return fields.flag(additions) ? {} : { rows: [["intentions", decodeIntention(fields)]] };
+}
+
+export function* entryRecords(
+  entries: readonly ConfigEntryRecord[],
+  intentions: readonly IntentionRecord[],
+): Generator<ConsulRecord> {
+  for (const record of entries) yield entryRecord(record, {});
+  yield* additionalRows("intentions", intentions);
+  const fitsConsul18 =
+    !entries.some(({ entry }) => laterKinds.has(entry.Kind)) &&
+    !intentions.some(
+      ({ permissions, jwt, source }) => permissions.length > 0 || jwt !== undefined || source.remote !== undefined,
+    );
+  if (fitsConsul18) {
+    for (const row of intentions) yield [recordType.intention, { ...encodeIntention(legacyView(row) ?? row), [additions]: true }];
+    return;
+  }
+  // Without this, Consul would look for records of 1.8 until its leader has seen that there are
+  // none.
+  yield [recordType.systemMetadata, { Key: "intention-format", Value: "config-entry" }];
+  const byDestination = new Map<string, IntentionRecord[]>();
+  for (const row of intentions)
+    if (byDestination.get(row.destination.name)?.push(row) === undefined) byDestination.set(row.destination.name, [row]);
+  for (const rows of byDestination.values()) {
+    const record = entryRecordOf(rows);
+    if (record !== undefined) yield entryRecord(record, { [additions]: true });
+  }
+}
+
+function entryRecord(record: ConfigEntryRecord, more: { readonly [additions]?: true }): ConsulRecord {
+  return [recordType.configEntry, packed(record.entry.Kind, { Entry: encodeEntryRecord(record), ...more })];
+}

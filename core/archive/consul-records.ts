@@ -1,0 +1,126 @@
+/**
+ * The layout of `state.bin`, which Consul 1.8 to 1.21 and Proconsul share.
+ *
+ *   {LastIndex}  (type byte, one msgpack value)…
+ *
+ * Consul ignores fields that it does not know, but it crashes on an unknown type. So Proconsul's
+ * additions travel in the field {@link additions}: of the record that they belong to, or of an
+ * index record that holds whole rows.
+ */
+import type { AclTable } from "../catalog/model/acl-records.ts";
+import type { Topic } from "../catalog/model/queries.ts";
+import { batches, unframed } from "../catalog/snapshot/snapshot.ts";
+import { topics } from "../catalog/tables/watch.ts";
+import type { Fields } from "../codec/fields.ts";
+import { type Encodable, Malformed } from "../codec/msgpack.ts";
+import { goQuote } from "../go/text.ts";
+import { rejected } from "../types/errors.ts";
+
+export type ConsulRecord = readonly [type: number, value: Encodable];
+/** A row as a snapshot of the catalog has it. */
+export type Row = readonly [table: string, row: unknown];
+
+/** The result of translating one record. */
+export interface Translation {
+  readonly rows?: readonly Row[];
+  /** Names, in the plural, what Proconsul cannot honour of it. */
+  readonly lost?: string;
+  /** The kind of a config entry that Consul 1.8 does not know. */
+  readonly laterKind?: string;
+}
+
+export const recordType = {
+  register: 0,
+  kv: 2,
+  session: 3,
+  tombstone: 5,
+  coordinates: 6,
+  preparedQuery: 7,
+  autopilot: 9,
+  intention: 12,
+  caRoot: 13,
+  caKey: 14,
+  caConfiguration: 15,
+  index: 16,
+  configEntry: 22,
+  systemMetadata: 31,
+} as const;
+
+export const aclRecordType: Readonly<Record<AclTable, number>> = {
+  tokens: 17,
+  policies: 19,
+  roles: 23,
+  bindingRules: 25,
+  authMethods: 27,
+};
+
+/** The name of the field with Proconsul's additions. */
+export const additions = "Proconsul";
+
+/** Wraps rows that Consul has no record for. Consul keeps nothing of them but one unused index. */
+export function* additionalRows(table: string, rows: Iterable<unknown>): Generator<ConsulRecord> {
+  for (const frame of batches(table, rows)) yield [recordType.index, { Key: "proconsul", Value: 0, [additions]: frame }];
+}
+
+/** The reverse of {@link additionalRows}, for any index record. The catalog checks the rows. */
+export function readAdditionalRows(record: Fields): readonly Row[] {
+  const frame = record.bytes(additions);
+  if (frame === undefined) return [];
+  const value = unframed(frame);
+  const [table, rows] = Array.isArray(value) ? value : [];
+  if (typeof table !== "string" || table in aclRecordType || !Array.isArray(rows))
+    throw new Malformed("expected additional rows");
+  return rows.map((row) => [table, row]);
+}
+
+/**
+ * Returns `fields`. Throws `rejected` for a record of another namespace or partition. Restored, its
+ * tokens and rules would apply to the default one; left behind, its denials would be gone.
+ */
+export function requireDefaultTenancy(fields: Fields): Fields {
+  for (const field of ["Namespace", "Partition"]) {
+    const name = fields.text(field);
+    if (name !== "" && name !== "default")
+      throw rejected(
+        `it is in the ${field.toLowerCase()} ${goQuote(name)} of Consul Enterprise. Delete that there, and save again`,
+      );
+  }
+  return fields;
+}
+
+/** Consul's names of table indexes. */
+const tableTopics: ReadonlyMap<string, Topic> = new Map([
+  ["nodes", topics.nodes],
+  ["services", topics.services],
+  ["checks", topics.checks],
+  ["sessions", topics.sessions],
+  ["coordinates", topics.coordinates],
+  ["prepared-queries", topics.preparedQueries],
+  ["config-entries", topics.configEntries],
+  ["connect-intentions", topics.intentions],
+  ["connect-ca-roots", topics.ca],
+  ["service_last_extinction", topics.extinctions],
+  ["node_last_extinction", topics.nodeExtinctions],
+  ["acl-tokens", topics.acl("tokens")],
+  ["acl-policies", topics.acl("policies")],
+  ["acl-roles", topics.acl("roles")],
+  ["acl-binding-rules", topics.acl("bindingRules")],
+  ["acl-auth-methods", topics.acl("authMethods")],
+  // Without this index, anybody could bootstrap the ACLs of the restored cluster.
+  ["acl-token-bootstrap", topics.aclBootstrap],
+]);
+const tableKeys: ReadonlyMap<Topic, string> = new Map([...tableTopics].map(([key, topic]) => [topic, key]));
+const [serviceKey, serviceTopic] = ["service.", topics.service("")];
+/** Since 1.13, the key of an index names the peer of its rows. These two mean the own cluster. */
+const localPeer = /^peer\.(?:~|internal):/;
+
+/** Returns undefined for the indexes that Proconsul does not keep. */
+export function topicOfIndexKey(key: string): Topic | undefined {
+  const name = key.replace(localPeer, "");
+  return name.startsWith(serviceKey) ? topics.service(name.slice(serviceKey.length)) : tableTopics.get(name);
+}
+
+/** Returns undefined for the indexes that Consul does not keep. */
+export function indexKeyOfTopic(topic: Topic): string | undefined {
+  return topic.startsWith(serviceTopic) ? serviceKey + topic.slice(serviceTopic.length) : tableKeys.get(topic);
+}

@@ -1,0 +1,315 @@
+/**
+ * Reads the state in an archive of Consul 1.8 to 1.21 or of Proconsul (consul-records.ts), and
+ * translates it into rows of the catalog.
+ *
+ * The state is read twice. The first pass collects the table indexes, which come only at the end,
+ * and names what Proconsul cannot honour. The second pass translates record by record, so that a
+ * large state is never in memory as a whole.
+ */
+import { hashSecret } from "../acl/secrets.ts";
+import type { AclTable, AuthMethodRecord, TokenRecord } from "../catalog/model/acl-records.ts";
+import type { Topic } from "../catalog/model/queries.ts";
+import type { ServiceRecord } from "../catalog/model/records.ts";
+import { sizeOf } from "../catalog/model/size.ts";
+import { SnapshotWriter } from "../catalog/snapshot/writer.ts";
+import { topics } from "../catalog/tables/watch.ts";
+import { Fields, textOf } from "../codec/fields.ts";
+import { Malformed, type Value } from "../codec/msgpack.ts";
+import { type ByteSource, ValueReader } from "../codec/value-stream.ts";
+import { decodeAutopilot } from "../endpoints/autopilot.ts";
+import { decodeQueryRecord } from "../endpoints/prepared-query.ts";
+import { decodeAclRecord } from "../endpoints/wire/acl.ts";
+import {
+  decodeCheck,
+  decodeCoordinateEntry,
+  decodeKv,
+  decodeNode,
+  decodeServiceRecord,
+  decodeSession,
+} from "../endpoints/wire/records.ts";
+import { exactText, pointer, structList, structs } from "../endpoints/wire/values.ts";
+import { goQuote } from "../go/text.ts";
+import type { Crypto } from "../ports/crypto.ts";
+import { type Bytes, concat, emptyBytes, strictText, text, utf8 } from "../types/bytes.ts";
+import { AgentError, rejected } from "../types/errors.ts";
+import type { LogIndex } from "../types/ids.ts";
+import { ConsulCa } from "./consul-ca.ts";
+import { entryRows, intentionRows } from "./consul-entries.ts";
+import {
+  aclRecordType,
+  additions,
+  readAdditionalRows,
+  recordType,
+  requireDefaultTenancy,
+  type Row,
+  topicOfIndexKey,
+  type Translation,
+} from "./consul-records.ts";
+
+/** The limits for one record. A KV pair may be as large as Consul allows any request to be. */
+const recordBytesMax = 64 * 1024 * 1024;
+const recordLimits = { valuesMax: 1024 * 1024 };
+/** More rows than this do not fit into a restore, however small they are. */
+const recordsMax = 32 * 1024 * 1024;
+/** Further kinds of records that are left behind are counted together. */
+const namesMax = 64;
+const nameBytesMax = 256;
+
+const aclTables = new Map(Object.entries(aclRecordType).map(([table, type]) => [type, table as AclTable]));
+const caTypes: ReadonlySet<number> = new Set([recordType.caRoot, recordType.caKey, recordType.caConfiguration]);
+const decodedTypes: ReadonlySet<number> = new Set([...Object.values(recordType), ...aclTables.keys()]);
+/**
+ * Consul's own bookkeeping: the index of leaf certificates, chunks of unfinished writes, federation
+ * states, system metadata, virtual IPs, and names by kind. Only transparent proxies use virtual
+ * IPs, and those are named.
+ */
+const internalTypes: ReadonlySet<number> = new Set([21, 29, 30, 31, 32, 33, 34]);
+const legacyTokens = "legacy ACL tokens";
+const leftOutTypes: ReadonlyMap<number, string> = new Map([
+  [4, legacyTokens],
+  [10, "network areas"],
+  [11, "legacy ACL bootstrap state"],
+  [35, "peerings"],
+  [38, "trust bundles of peers"],
+  [40, "secrets of peerings"],
+  [42, "resources of the v2 API"],
+]);
+const firstEnterpriseType = 64;
+const loginTypes: ReadonlySet<string> = new Set(["jwt", "kubernetes"]);
+
+export interface StateSurvey {
+  readonly lastIndex: LogIndex;
+  readonly kvIndex: LogIndex;
+  readonly indexes: ReadonlyMap<Topic, LogIndex>;
+  /**
+   * Rows that the second pass cannot translate in order: the CA, which has several records, and
+   * the auth methods, which Consul writes after the tokens that name them.
+   */
+  readonly firstRows: readonly Row[];
+  /** The names of what Proconsul cannot honour, such as "peerings", with the number of records. */
+  readonly leftBehind: ReadonlyMap<string, number>;
+  /** The kinds of config entries in the state that Consul 1.8 does not know. */
+  readonly laterKinds: ReadonlySet<string>;
+}
+
+/** The first bytes of the state: a msgpack map with the single key LastIndex. */
+const stateStart: Bytes = concat([Uint8Array.of(0x81, 0xa9), utf8("LastIndex")]);
+
+/** Whether a state begins like Consul's. Needs only the first dozen bytes. */
+export function looksLikeConsulState(start: Bytes): boolean {
+  return stateStart.every((byte, at) => start[at] === byte);
+}
+
+/**
+ * Reads a state to its end. Throws `rejected` if it is malformed, or if it holds something that can
+ * neither be restored nor be left behind safely.
+ */
+export async function surveyState(source: ByteSource): Promise<StateSurvey> {
+  const reader = new RecordReader(source);
+  let lastIndex = await reader.head();
+  let kvIndex = 0;
+  const indexes = new Map<Topic, LogIndex>();
+  const raise = (topic: Topic, index: LogIndex): void => void indexes.set(topic, Math.max(indexes.get(topic) ?? 0, index));
+  const firstRows: Row[] = [];
+  const authority = new ConsulCa();
+  const leftBehind = new Map<string, number>();
+  const leave = (name: string): void => {
+    const counted = leftBehind.has(name) || leftBehind.size < namesMax ? name : "other records";
+    leftBehind.set(counted, (leftBehind.get(counted) ?? 0) + 1);
+  };
+  const laterKinds = new Set<string>();
+  const examine = (type: number, value: Value): true => {
+    const { rows = [], lost, laterKind } = translate(type, value);
+    if (lost !== undefined) leave(lost);
+    if (laterKind !== undefined) laterKinds.add(laterKind);
+    if (caTypes.has(type)) authority.add(type, value);
+    for (const row of rows) {
+      const index = (row[1] as { readonly modifyIndex?: LogIndex } | null)?.modifyIndex ?? 0;
+      // Consul's own last index does not cover all records, for example not those of autopilot.
+      lastIndex = Math.max(lastIndex, index);
+      if (row[0] === "authMethods") firstRows.push(row);
+      if (row[0] === "intentions") raise(topics.intentions, index);
+    }
+    if (type !== recordType.index) return true;
+    const fields = new Fields(value);
+    const [key, index] = [fields.text("Key"), fields.unsigned("Value")];
+    // The index of a key list also covers deletions, which tombstones record.
+    if (key === "kvs" || key === "tombstones") kvIndex = Math.max(kvIndex, index);
+    const topic = topicOfIndexKey(key);
+    if (topic !== undefined) raise(topic, index);
+    return true;
+  };
+  while (await reader.next(examine));
+  const ca = caOf(authority);
+  if (ca === "foreign") leave("certificate authorities of another provider or key type");
+  else if (ca !== undefined) {
+    firstRows.push(["ca", ca]);
+    raise(topics.ca, ca.modifyIndex);
+    lastIndex = Math.max(lastIndex, ca.modifyIndex);
+  }
+  return { lastIndex, kvIndex, indexes, firstRows, leftBehind, laterKinds };
+}
+
+/** Reads the same state again and yields it as frames of a catalog snapshot. */
+export async function* translateState(
+  source: ByteSource,
+  survey: StateSurvey,
+  crypto: Crypto,
+  onRow?: (row: Row) => void,
+): AsyncGenerator<Bytes> {
+  const reader = new RecordReader(source);
+  await reader.head();
+  const writer = new SnapshotWriter();
+  const write = ([table, row]: Row): readonly Bytes[] => {
+    onRow?.([table, row]);
+    const token = table === "tokens" ? (row as TokenRecord) : undefined;
+    return writer.row(table, token ? { ...token, secretHash: hashSecret(crypto, token.secret) } : row, sizeOf(row));
+  };
+  yield writer.begin(survey);
+  for (const index of survey.indexes) yield* write(["indexes", index]);
+  for (const row of survey.firstRows) yield* write(row);
+  for (let record = await reader.next(translate); record !== undefined; record = await reader.next(translate))
+    for (const row of record.rows ?? []) if (row[0] !== "authMethods") for (const frame of write(row)) yield frame;
+  yield* writer.end();
+}
+
+/** Throws `Malformed`, or `rejected` for a record that must not be left behind. */
+function translate(type: number, value: Value): Translation {
+  if (internalTypes.has(type) || caTypes.has(type)) return {};
+  const aclTable = aclTables.get(type);
+  if (aclTable !== undefined) return aclRows(aclTable, struct(value));
+  switch (type) {
+    case recordType.register:
+      return registrationRows(struct(value));
+    case recordType.coordinates:
+      return { rows: structList(value).map((entry) => ["coordinates", decodeCoordinateEntry(requireDefaultTenancy(entry))]) };
+    case recordType.autopilot:
+      return { rows: [["autopilot", decodeAutopilot(struct(value))]] };
+    case recordType.session: {
+      const fields = struct(value);
+      return { rows: [["sessions", { ...decodeSession(fields), ...(fields.flag(additions) && { isEnding: true }) }]] };
+    }
+    case recordType.kv:
+      return keyRows(struct(value));
+    case recordType.tombstone: {
+      const fields = struct(value);
+      return hasTextKey(fields) ? { rows: [["tombstones", [exactText(fields, "Key"), fields.unsigned("ModifyIndex")]]] } : {};
+    }
+    case recordType.preparedQuery:
+      return queryRows(struct(value));
+    case recordType.configEntry:
+      return entryRows(value);
+    case recordType.intention:
+      return intentionRows(struct(value));
+    case recordType.index:
+      return { rows: readAdditionalRows(struct(value)) };
+    default: {
+      const origin = type >= firstEnterpriseType ? "Consul Enterprise" : "a later Consul";
+      return { lost: leftOutTypes.get(type) ?? `records of ${origin} with the type ${type}` };
+    }
+  }
+}
+
+function struct(value: Value): Fields {
+  return requireDefaultTenancy(new Fields(value));
+}
+
+function hasTextKey(fields: Fields): boolean {
+  return strictText(fields.bytes("Key") ?? emptyBytes) !== undefined;
+}
+
+function keyRows(fields: Fields): Translation {
+  if (!hasTextKey(fields)) return { lost: "keys that are not UTF-8" };
+  const { key, value, flags, lockIndex, session, createIndex, modifyIndex } = decodeKv(fields);
+  const [time = 0, author = null] = fields.list(additions);
+  const row = [key, value, flags, lockIndex, session, createIndex, modifyIndex, time];
+  return { rows: [["kv", author === null ? row : [...row, textOf(author, additions)]]] };
+}
+
+function queryRows(fields: Fields): Translation {
+  const service = requireDefaultTenancy(fields.fields("Service"));
+  const targets = [service, ...structs(service.fields("Failover"), "Targets")];
+  if (targets.some((target) => target.text("Peer") + target.text("SamenessGroup") !== ""))
+    return { lost: "prepared queries that name a peer" };
+  return { rows: [["preparedQueries", decodeQueryRecord(fields)]] };
+}
+
+function aclRows(table: AclTable, fields: Fields): Translation {
+  // Consul's leader gives a legacy token an accessor when it upgrades it.
+  if (table === "tokens" && fields.text("AccessorID") === "") return { lost: legacyTokens };
+  const record = decodeAclRecord(table, fields);
+  const { type } = record as AuthMethodRecord;
+  if (table !== "authMethods" || loginTypes.has(type)) return { rows: [[table, record]] };
+  // The method stays, so that its tokens remain valid and go when it is deleted.
+  return { rows: [[table, record]], lost: `logins with auth methods of the type ${type}` };
+}
+
+/** A registration is a node, one of its services, or one of its checks. */
+function registrationRows(fields: Fields): Translation {
+  const [service, check] = [pointer(fields, "Service"), pointer(fields, "Check")];
+  if ([fields, service, check].some((part) => part !== undefined && part.text("PeerName") !== ""))
+    return { lost: "nodes, services and checks imported from peers" };
+  if (service !== undefined) {
+    const row: ServiceRecord = decodeServiceRecord(requireDefaultTenancy(service), fields.text("Node"));
+    const isTransparent = service.fields("Proxy").text("Mode") === "transparent";
+    return { rows: [["services", row]], ...(isTransparent && { lost: "virtual IPs for transparent proxies" }) };
+  }
+  if (check === undefined)
+    return { rows: [["nodes", decodeNode(new Fields(new Map(fields.map).set("Meta", fields.value("NodeMeta"))))]] };
+  const row = decodeCheck(requireDefaultTenancy(check));
+  return { rows: [["checks", check.has(additions) ? { ...row, since: check.float(additions) } : row]] };
+}
+
+class RecordReader {
+  readonly #reader: ValueReader;
+  #count = 0;
+
+  constructor(source: ByteSource) {
+    this.#reader = new ValueReader(source);
+  }
+
+  /** Reads the header, and returns its index. */
+  async head(): Promise<LogIndex> {
+    try {
+      return new Fields((await this.#reader.value(recordBytesMax, recordLimits)) ?? null).unsigned("LastIndex");
+    } catch (error) {
+      throw explained("its header", error);
+    }
+  }
+
+  /** Returns what `read` makes of the next record, or undefined at the end. */
+  async next<Result>(read: (type: number, value: Value) => Result): Promise<Result | undefined> {
+    const type = await this.#reader.byte();
+    if (type === undefined) return undefined;
+    if (++this.#count > recordsMax) throw rejected(`Cannot restore the snapshot: it has more than ${recordsMax} records`);
+    let value: Value | undefined;
+    try {
+      // Other records are skipped, because they may have maps whose keys are not text.
+      if (!decodedTypes.has(type)) return read(type, await this.#reader.encoded(recordBytesMax).then(() => null));
+      value = await this.#reader.value(recordBytesMax, recordLimits);
+      if (value === undefined) throw new Malformed("the state ends too early");
+      return read(type, value);
+    } catch (error) {
+      throw explained(`record ${this.#count} (type ${type}${namesIn(value)})`, error);
+    }
+  }
+}
+
+/** Quotes the fields that identify a record. None of them is a secret. */
+function namesIn(value: Value | undefined): string {
+  const names = ["Key", "Node", "Name", "AccessorID"].map((field) => (value instanceof Map ? value.get(field) : undefined));
+  return names.map((name) => (name instanceof Uint8Array ? `, ${goQuote(text(name.subarray(0, nameBytesMax)))}` : "")).join("");
+}
+
+function explained(where: string, error: unknown): unknown {
+  if (!(error instanceof Malformed || error instanceof AgentError)) return error;
+  return rejected(`Cannot restore the snapshot because of ${where}: ${error.message}`);
+}
+
+function caOf(authority: ConsulCa): ReturnType<ConsulCa["record"]> {
+  try {
+    return authority.record();
+  } catch (error) {
+    throw explained("its CA", error);
+  }
+}

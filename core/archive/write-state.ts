@@ -1,0 +1,100 @@
+/** Writes a snapshot of the catalog as the state that Consul restores (consul-records.ts). */
+import type { AclRecords, AclTable } from "../catalog/model/acl-records.ts";
+import type { CaRecord } from "../catalog/model/ca-records.ts";
+import type { ConfigEntryRecord, IntentionRecord, PreparedQueryRecord } from "../catalog/model/connect-records.ts";
+import type { CoordinateEntry, Topic } from "../catalog/model/queries.ts";
+import type { AutopilotRecord, CheckRecord, NodeRecord, ServiceRecord, SessionRecord } from "../catalog/model/records.ts";
+import { type CatalogSnapshot, frameBytesAim, type KvRow, kvRecord } from "../catalog/snapshot/snapshot.ts";
+import { AuthorRuns } from "../catalog/tables/authors.ts";
+import { type Encodable, encode } from "../codec/msgpack.ts";
+import { encodeAutopilot } from "../endpoints/autopilot.ts";
+import { encodeQuery } from "../endpoints/prepared-query.ts";
+import { encodeAclRecord } from "../endpoints/wire/acl.ts";
+import {
+  encodeCheck,
+  encodeCoordinateEntry,
+  encodeKv,
+  encodeNode,
+  encodeService,
+  encodeSession,
+} from "../endpoints/wire/records.ts";
+import type { Struct } from "../endpoints/wire/values.ts";
+import type { Crypto } from "../ports/crypto.ts";
+import { type Bytes, concat } from "../types/bytes.ts";
+import type { LogIndex } from "../types/ids.ts";
+import { caRecords } from "./consul-ca.ts";
+import { entryRecords } from "./consul-entries.ts";
+import { aclRecordType, additions, additionalRows, type ConsulRecord, indexKeyOfTopic, recordType } from "./consul-records.ts";
+
+/** Yields pieces of about 64 KiB. Equal snapshots give equal bytes. */
+export function* writeState(snapshot: CatalogSnapshot, crypto: Crypto): Generator<Bytes> {
+  let pieces: Bytes[] = [encode({ LastIndex: snapshot.lastIndex })];
+  let size = 0;
+  for (const [type, value] of stateRecords(snapshot, crypto)) {
+    const encoded = encode(value);
+    pieces.push(Uint8Array.of(type), encoded);
+    size += encoded.length;
+    if (size < frameBytesAim) continue;
+    yield concat(pieces);
+    pieces = [];
+    size = 0;
+  }
+  yield concat(pieces);
+}
+
+function* stateRecords({ tables, kvIndex }: CatalogSnapshot, crypto: Crypto): Generator<ConsulRecord> {
+  const { indexes = [], ca = [], configEntries = [], intentions = [], ...others } = tables;
+  const encoders = rowEncoders();
+  for (const [table, rows] of Object.entries(others)) {
+    const encodeRow = encoders[table];
+    if (encodeRow === undefined) yield* additionalRows(table, rows);
+    else for (const row of rows) yield encodeRow(row as never);
+  }
+  for (const record of ca) yield* caRecords(record as CaRecord, crypto);
+  yield* entryRecords([...configEntries] as ConfigEntryRecord[], [...intentions] as IntentionRecord[]);
+  // These come last, because Consul moves its indexes while it restores rows.
+  const ownIndexes: unknown[] = [];
+  for (const row of indexes) {
+    const [topic, index] = row as readonly [Topic, LogIndex];
+    const key = indexKeyOfTopic(topic);
+    if (key === undefined) ownIndexes.push(row);
+    else yield [recordType.index, { Key: key, Value: index }];
+  }
+  yield [recordType.index, { Key: "kvs", Value: kvIndex }];
+  yield* additionalRows("indexes", ownIndexes);
+}
+
+function rowEncoders(): Readonly<Record<string, (row: never) => ConsulRecord>> {
+  const authors = new AuthorRuns();
+  const acl = (table: AclTable) => [table, (row: AclRecords[AclTable]) => [aclRecordType[table], encodeAclRecord(table, row)]];
+  return {
+    ...Object.fromEntries((Object.keys(aclRecordType) as AclTable[]).map(acl)),
+    nodes(node: NodeRecord) {
+      const { Meta: meta = null, ...fields } = encodeNode(node);
+      return [recordType.register, { ...fields, NodeMeta: meta }];
+    },
+    services: (service: ServiceRecord) =>
+      onNode(service.node, { Service: { ...encodeService(service), ...(service.proxy === undefined && { Proxy: null }) } }),
+    checks: (check: CheckRecord) => onNode(check.node, { Check: adding(encodeCheck(check), check.since) }),
+    sessions: (session: SessionRecord) => [recordType.session, adding(encodeSession(session), session.isEnding)],
+    coordinates: (entry: CoordinateEntry) => [recordType.coordinates, [encodeCoordinateEntry(entry)]],
+    autopilot: (settings: AutopilotRecord) => [recordType.autopilot, encodeAutopilot(settings)],
+    preparedQueries: (query: PreparedQueryRecord) => [
+      recordType.preparedQuery,
+      { ...encodeQuery(query), CreateIndex: query.createIndex, ModifyIndex: query.modifyIndex },
+    ],
+    tombstones: ([key, index]: readonly [string, LogIndex]) => [recordType.tombstone, { Key: key, ModifyIndex: index }],
+    kv(row: KvRow) {
+      const record = kvRecord(row, authors);
+      return [recordType.kv, adding(encodeKv(record), [record.time ?? 0, record.author ?? null])];
+    },
+  };
+}
+
+function onNode(node: string, fields: Struct): ConsulRecord {
+  return [recordType.register, { Node: node, SkipNodeUpdate: true, ...fields }];
+}
+
+function adding(struct: Struct, addition: Encodable | undefined): Struct {
+  return addition === undefined ? struct : { ...struct, [additions]: addition };
+}

@@ -1,0 +1,117 @@
+/** The report of `consul migrate check`. */
+import type { NodeRecord, ServiceRecord } from "../../../core/catalog/model/records.ts";
+import type { ExactJson } from "../../../core/types/json.ts";
+import { fieldsOf } from "../api/fields.ts";
+
+const tableNames: Readonly<Record<string, string>> = {
+  nodes: "nodes",
+  services: "service instances",
+  checks: "checks",
+  kv: "keys",
+  sessions: "sessions",
+  preparedQueries: "prepared queries",
+  tokens: "ACL tokens",
+  policies: "ACL policies",
+  roles: "ACL roles",
+  authMethods: "auth methods",
+  bindingRules: "binding rules",
+  configEntries: "config entries",
+  intentions: "intentions",
+  ca: "certificate authority, with its key",
+};
+/** How many names a line of the report lists. */
+const namesShownMax = 5;
+
+/** Counts the rows of a snapshot, and notes those that depend on Envoy. */
+export class Inventory {
+  readonly counts = new Map<string, number>();
+  /** For each kind of proxy, the nodes on which one runs. */
+  readonly proxyNodes = new Map<string, Set<string>>();
+  /** Nodes that consul-dataplane registers, which have no agent. */
+  readonly agentlessNodes = new Set<string>();
+
+  add([table, row]: readonly [string, unknown]): void {
+    this.counts.set(table, (this.counts.get(table) ?? 0) + 1);
+    if (table === "nodes" && (row as NodeRecord).meta?.["synthetic-node"] === "true")
+      this.agentlessNodes.add((row as NodeRecord).node);
+    if (table !== "services") return;
+    const { kind, node } = row as ServiceRecord;
+    if (kind !== "") this.proxyNodes.set(kind, (this.proxyNodes.get(kind) ?? new Set<string>()).add(node));
+  }
+}
+
+interface Findings {
+  readonly inventory: Inventory;
+  readonly leftBehind: ReadonlyMap<string, number>;
+  /** Why the restore fails even with -restore-partial. */
+  readonly refusal: string | undefined;
+  /** The answers of /v1/agent/self, /v1/agent/members and /v1/catalog/datacenters. */
+  readonly self: ExactJson;
+  readonly members: ExactJson;
+  readonly datacenters: ExactJson;
+}
+
+export function report(findings: Findings): { readonly lines: readonly string[]; readonly movesWhole: boolean } {
+  const { inventory, leftBehind, refusal } = findings;
+  const moving = Object.entries(tableNames).flatMap(([table, name]) => {
+    const count = inventory.counts.get(table);
+    return count === undefined || refusal !== undefined ? [] : [`${count} ${name}`];
+  });
+  const unsupported = unsupportedFeatures(findings);
+  const staying = [...(refusal === undefined ? [] : [refusal]), ...[...leftBehind].map(([name, count]) => `${name} (${count})`)];
+  const envoy = [...inventory.proxyNodes].map(([kind, nodes]) => `${kind} on ${someOf([...nodes])}`);
+  const verdict =
+    refusal !== undefined
+      ? "This cluster cannot move until that is changed."
+      : leftBehind.size > 0
+        ? "The servers refuse this snapshot, unless you start them with -restore-partial."
+        : unsupported.length > 0
+          ? "The data moves, but not everything will work."
+          : "Everything moves.";
+  const advice = "Proconsul's servers supply Envoy, but its client agents do not: keep Consul's agent where Envoy runs.";
+  const lines = [
+    ...section("Agents", agentVersions(findings)),
+    ...section("Will move", moving),
+    ...section("Will not move", [...staying, ...unsupported]),
+    ...section("Depends on Envoy", envoy.length === 0 ? [] : [...envoy, advice]),
+    verdict,
+  ];
+  return { lines, movesWhole: staying.length + unsupported.length === 0 };
+}
+
+function unsupportedFeatures({ inventory, self }: Findings): readonly string[] {
+  const config = fieldsOf(fieldsOf(self)["DebugConfig"]);
+  const autoConfig = fieldsOf(config["AutoConfig"]);
+  const usesAutoConfig = autoConfig["Enabled"] === true || fieldsOf(autoConfig["Authorizer"])["Enabled"] === true;
+  const agentless = [...inventory.agentlessNodes];
+  const features: readonly (readonly [isUsed: boolean, text: string])[] = [
+    [agentless.length > 0, `consul-dataplane on ${someOf(agentless)}: it needs xDS from the servers`],
+    [usesAutoConfig, "auto_config: use auto_encrypt or join codes instead"],
+    [config["ConnectMeshGatewayWANFederationEnabled"] === true, "WAN federation through mesh gateways"],
+  ];
+  return features.flatMap(([isUsed, text]) => (isUsed ? [text] : []));
+}
+
+function agentVersions({ members, datacenters }: Findings): readonly string[] {
+  const counts = new Map<string, number>();
+  for (const member of Array.isArray(members) ? members : []) {
+    const { role, build, dc, proconsul } = fieldsOf(fieldsOf(member)["Tags"]);
+    const program = proconsul === undefined ? `Consul ${String(build).replace(/:.*/s, "")}` : `Proconsul ${String(proconsul)}`;
+    const name = `${role === "consul" ? "servers" : "clients"} of ${program} in ${String(dc)}`;
+    counts.set(name, (counts.get(name) ?? 0) + 1);
+  }
+  const names = Array.isArray(datacenters) ? datacenters.map(String) : [];
+  const federation = `The datacenters ${someOf(names)} move one at a time. Check each at one of its own agents.`;
+  return [...[...counts].map(([name, count]) => `${name}: ${count}`).sort(), ...(names.length > 1 ? [federation] : [])];
+}
+
+function section(title: string, items: readonly string[]): readonly string[] {
+  // The names come from the cluster, and must not control the terminal.
+  const shown = items.map((item) => `  ${item.replace(/\p{Cc}/gu, " ")}`);
+  return [`${title}:`, ...(items.length === 0 ? ["  nothing"] : shown), ""];
+}
+
+function someOf(names: readonly string[]): string {
+  const more = names.length - namesShownMax;
+  return names.slice(0, namesShownMax).join(", ") + (more > 0 ? ` and ${more} more` : "");
+}

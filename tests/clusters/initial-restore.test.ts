@@ -1,0 +1,75 @@
+/** `consul agent -restore FILE`: a new cluster begins with a snapshot. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after } from "node:test";
+import { assert, describe, it } from "../support/harness.ts";
+import { ownPortRange } from "../support/port-range.ts";
+import { RunningAgent, root, temporaryFolder } from "../support/program.ts";
+import { insist } from "../support/wait-limit.ts";
+
+const network = `${(await ownPortRange()).network}.31`;
+const folder = temporaryFolder();
+const recorded = (name: string): string => join(root, `tests/vectors/consul-1.21/snapshots/${name}.snap`);
+const started: RunningAgent[] = [];
+after(() => Promise.all(started.map((agent) => agent.stop())));
+
+async function start(at: number, ...args: string[]): Promise<RunningAgent> {
+  const identity = [`-node=s${at}`, `-node-id=00000000-0000-4000-8000-00000000000${at}`, `-data-dir=${join(folder, `s${at}`)}`];
+  const agent = await RunningAgent.start({
+    address: `${network}.${at}`,
+    args: ["-server", "-hcl=performance { raft_multiplier = 1 }", ...identity, ...args],
+    ready: /agent running/,
+  });
+  started.push(agent);
+  return agent;
+}
+
+/** The first answer that is no error of the servers. */
+async function firstAnswer(agent: RunningAgent, method: string, path: string, body?: string): Promise<string> {
+  const answer = await insist(
+    () => agent.request(method, path, body),
+    ({ status }) => status < 500,
+  );
+  return `${answer.status} ${answer.body.trim()}`;
+}
+
+describe("a server with -restore", () => {
+  it("does not start with a file that is missing, corrupt, or holds what is not kept", async () => {
+    const cut = join(folder, "cut.snap");
+    writeFileSync(cut, readFileSync(recorded("1.21-plain")).subarray(0, 900));
+    await assert.rejects(start(9, "-bootstrap", "-restore=none.snap"), /-restore none\.snap: open none\.snap: no such file/);
+    await assert.rejects(start(9, "-bootstrap", `-restore=${cut}`), /cut\.snap: .*unexpected EOF/);
+    await assert.rejects(start(9, "-bootstrap", `-restore=${recorded("1.21-mesh")}`), /peerings \(1\).*-restore-partial/);
+  });
+
+  it("starts on the same directory with -restore-partial, and never restores again", async () => {
+    const flags = ["-bootstrap", `-restore=${recorded("1.21-mesh")}`, "-restore-partial"];
+    const first = await start(9, ...flags);
+    assert.equal(await firstAnswer(first, "GET", "/v1/kv/a?raw&stale"), "200 hello");
+    assert.equal(await firstAnswer(first, "PUT", "/v1/kv/a", "later"), "200 true");
+    await first.stop();
+    const second = await start(9, ...flags);
+    await second.said(/the cluster has state already; not restoring/);
+    assert.equal(await firstAnswer(second, "GET", "/v1/kv/a?raw"), "200 later");
+  });
+
+  it("holds back the servers without the flag, even the one that is elected first", async () => {
+    const cluster = ["-bootstrap-expect=3", `-retry-join=${network}.1`, "-retry-interval=1s"];
+    // The server with the lowest ID bootstraps the cluster.
+    const servers = await Promise.all([
+      start(1, ...cluster),
+      start(2, ...cluster),
+      start(3, ...cluster, `-restore=${recorded("1.21-plain")}`),
+    ]);
+    const answers = servers.flatMap((server, at) => [
+      firstAnswer(server, "GET", "/v1/kv/a?raw&stale"),
+      firstAnswer(server, "PUT", "/v1/kv/a?cas=0", "created again"),
+      firstAnswer(server, "PUT", `/v1/kv/early/${at}`, "1"),
+    ]);
+    assert.deepEqual(
+      await Promise.all(answers),
+      servers.flatMap(() => ["200 hello", "200 false", "200 true"]),
+    );
+    assert.deepEqual(await servers[0].json("/v1/kv/early?keys"), ["early/0", "early/1", "early/2"]);
+  });
+});

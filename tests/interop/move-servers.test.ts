@@ -1,0 +1,188 @@
+/**
+ * The three servers of a real Consul cluster move to Proconsul and back, by the steps of
+ * docs/guides/moving.md. All the while, an application at a real client agent counts under CAS,
+ * tries to take a lock that is held, and resolves a service.
+ */
+import { Resolver } from "node:dns/promises";
+import { renameSync } from "node:fs";
+import { join } from "node:path";
+import { after, before } from "node:test";
+import { assert, describe, it } from "../support/harness.ts";
+import { ownPortRange } from "../support/port-range.ts";
+import { consulPath, RunningAgent, run, temporaryFolder } from "../support/program.ts";
+import { insist } from "../support/wait-limit.ts";
+import { findPeer } from "./peers.ts";
+
+const found = findPeer("consul");
+const consul = "path" in found ? found.path : "";
+const skip = "missing" in found ? found.missing : false;
+if (skip !== false) console.log(`SKIPPED: ${skip}`);
+
+const network = `${(await ownPortRange()).network}.12`;
+const folder = temporaryFolder();
+const names = ["s1", "s2", "s3"];
+const settings = `disable_update_check = true  connect { enabled = true }  performance { raft_multiplier = 1 }
+  acl { enabled = true  default_policy = "deny"  tokens { master = "root"  agent = "root"  default = "root" } }`;
+
+function start(command: string, name: string, at: number, args: readonly string[]): Promise<RunningAgent> {
+  const joins = names.map((_, server) => `-retry-join=${network}.${server + 1}`);
+  const common = [`-node=${name}`, `-data-dir=${join(folder, name)}`, `-hcl=${settings}`, "-retry-interval=1s", ...joins];
+  return RunningAgent.start({ command, address: `${network}.${at}`, args: [...common, ...args], ready: /agent running/ });
+}
+
+const startServers = (command: string, ...args: string[]) =>
+  Promise.all(names.map((name, at) => start(command, name, at + 1, ["-server", "-bootstrap-expect=3", ...args])));
+
+/** Steps 1 to 3: takes the quorum away, saves the last leader's state, and stops that server. */
+async function stopAndSave(command: string, servers: readonly RunningAgent[], file: string, keptAs: string): Promise<void> {
+  const address = (await servers[0]?.json("/v1/status/leader")) as string;
+  const leader = servers.find((server) => address.startsWith(`${server.address}:`)) as RunningAgent;
+  const terminate = (server: RunningAgent) => {
+    server.signal("SIGTERM");
+    return server.ended();
+  };
+  await Promise.all(servers.filter((server) => server !== leader).map(terminate));
+  const saved = await run(command, ["snapshot", "save", "-stale", `-http-addr=${leader.address}:8500`, file]);
+  assert.equal(saved.code, 0, saved.stderr);
+  await terminate(leader);
+  for (const name of names) renameSync(join(folder, name, "raft"), join(folder, name, keptAs));
+}
+
+/** Errors are allowed. An answer that is wrong goes into `wrong`. */
+class Application {
+  readonly wrong: string[] = [];
+  acknowledged = 0;
+  /** The longest time between two acknowledged writes, in milliseconds. */
+  pause = 0;
+  #acknowledgedAt = performance.now();
+  #isRunning = true;
+  readonly #loops: Promise<unknown>;
+
+  constructor(agent: RunningAgent, session: string, token: string) {
+    const ask = (method: string, path: string, body?: string) => agent.request(method, path, body, { "X-Consul-Token": token });
+    const resolver = new Resolver({ timeout: 1000, tries: 1 });
+    resolver.setServers([`${agent.address}:8600`]);
+    const count = async (): Promise<void> => {
+      const { status, body } = await ask("GET", "/v1/kv/app/counter");
+      if (status >= 500) return;
+      if (status !== 200) return void this.wrong.push(`counter: ${status} ${body}`);
+      const [{ Value, ModifyIndex }] = JSON.parse(body);
+      const value = Number(atob(Value));
+      if (value < this.acknowledged) this.wrong.push(`counter: ${value} after ${this.acknowledged} was acknowledged`);
+      if ((await ask("PUT", `/v1/kv/app/counter?cas=${ModifyIndex}`, `${value + 1}`)).body.trim() !== "true") return;
+      this.acknowledged = value + 1;
+      this.pause = Math.max(this.pause, performance.now() - this.#acknowledgedAt);
+      this.#acknowledgedAt = performance.now();
+    };
+    const contend = async (): Promise<void> => {
+      const { status, body } = await ask("PUT", `/v1/kv/app/lock?acquire=${session}`, "second");
+      if (body.trim() !== "false" && (status < 500 || /invalid session/.test(body))) this.wrong.push(`lock: ${status} ${body}`);
+    };
+    const resolve = async (): Promise<void> => {
+      const answer = await resolver.resolve4("web.service.consul").then(String, ({ code }) => code);
+      if (![agent.address, "ESERVFAIL", "ETIMEOUT"].includes(answer)) this.wrong.push(`DNS: ${answer}`);
+    };
+    const repeat = (act: () => Promise<void>) => insist(act, () => !this.#isRunning);
+    this.#loops = Promise.all([count, contend, resolve].map(repeat));
+  }
+
+  /** Resolves when ten more writes are acknowledged. */
+  async progresses(): Promise<void> {
+    const goal = this.acknowledged + 10;
+    await insist(
+      async () => this.acknowledged,
+      (count) => count >= goal || this.wrong.length > 0,
+    );
+  }
+
+  async stop(): Promise<void> {
+    this.#isRunning = false;
+    await this.#loops;
+  }
+}
+
+describe("the servers of a Consul cluster under load", { skip }, () => {
+  let servers: readonly RunningAgent[] = [];
+  let client: RunningAgent;
+  let application: Application;
+  const compared = [
+    ...["/v1/kv/app/lock", "/v1/session/list", "/v1/catalog/service/db", "/v1/health/node/ext", "/v1/query"],
+    ...["/v1/acl/roles", "/v1/config/service-defaults/db", "/v1/connect/ca/roots", "/v1/operator/autopilot/configuration"],
+  ];
+  const state = () => Promise.all(compared.map((path) => client.json(path)));
+  let original: unknown[];
+
+  async function put(path: string, body: unknown, method = "PUT") {
+    const answer = await insist(
+      () => client.request(method, path, JSON.stringify(body)),
+      ({ status }) => status === 200,
+    );
+    return JSON.parse(answer.body || "null");
+  }
+  const isAllowed = async (source: string) =>
+    ((await client.json(`/v1/connect/intentions/check?source=${source}&destination=db`)) as { Allowed: boolean }).Allowed;
+
+  async function expectUndisturbed(move: string): Promise<void> {
+    await application.progresses();
+    console.log(`${move}: the longest pause between two writes was ${Math.round(application.pause)} ms`);
+    application.pause = 0;
+    assert.deepEqual(application.wrong, []);
+    assert.deepEqual(await state(), original);
+    assert.deepEqual([await isAllowed("web"), await isAllowed("intruder")], [true, false]);
+    // The old root signs, so its key has moved.
+    await client.json(`/v1/agent/connect/ca/leaf/${move}`);
+  }
+
+  before(async () => {
+    [servers, client] = await Promise.all([startServers(consul), start(consul, "app", 9, [])]);
+    await put("/v1/kv/app/counter", 0);
+    await put("/v1/agent/service/register", { Name: "web", Port: 80, Check: { TTL: "1h", Status: "passing" } });
+    const Check = { Name: "c", Status: "passing", Definition: { HTTP: "http://x", Interval: "5s" } };
+    await put("/v1/catalog/register", { Node: "ext", Address: "10.0.0.1", Service: { Service: "db", Port: 1 }, Check });
+    await put("/v1/acl/policy", { Name: "app", Rules: 'key_prefix "app/" { policy = "write" }' });
+    await put("/v1/acl/role", { Name: "app", Policies: [{ Name: "app" }] });
+    const token = await put("/v1/acl/token", { Roles: [{ Name: "app" }] });
+    await put("/v1/query", { Name: "q", Service: { Service: "db" } }, "POST");
+    await put("/v1/config", { Kind: "service-defaults", Name: "db", Protocol: "http" });
+    await put("/v1/connect/intentions", { SourceName: "web", DestinationName: "db", Action: "allow" }, "POST");
+    const [holder, contender] = [await put("/v1/session/create", {}), await put("/v1/session/create", {})];
+    assert.equal(await put(`/v1/kv/app/lock?acquire=${holder.ID}`, "first"), true);
+    const voters = async () => (await client.json("/v1/status/peers")) as string[];
+    const instances = async () => (await client.json("/v1/health/service/web?passing&consistent")) as unknown[];
+    await insist(voters, ({ length }) => length === 3);
+    await insist(instances, ({ length }) => length === 1);
+    original = await state();
+    application = new Application(client, contender.ID, token.SecretID);
+    await application.progresses();
+  });
+  after(async () => {
+    await application?.stop();
+    for (const agent of [client, ...servers]) await agent?.stop();
+  });
+
+  it("are examined by `consul migrate check`", async () => {
+    const { code, stdout } = await client.consul(["migrate", "check"]);
+    assert.match(stdout, /servers of Consul 1\.8\.7 in dc1: 3\n/);
+    assert.match(stdout, /Will move:\n {2}5 nodes\n[\s\S]* {2}2 keys\n {2}2 sessions\n/);
+    assert.match(stdout, /Will not move:\n {2}nothing\n\nDepends on Envoy:\n {2}nothing\n\nEverything moves\.\n$/);
+    assert.equal(code, 0);
+  });
+
+  it("move to Proconsul: nothing acknowledged is lost, and no answer is wrong", async () => {
+    const file = join(folder, "moving.snap");
+    await stopAndSave(consul, servers, file, "raft.consul");
+    servers = await startServers(consulPath, `-restore=${file}`);
+    await expectUndisturbed("there");
+  });
+
+  it("move back in the same way", async () => {
+    const file = join(folder, "back.snap");
+    await stopAndSave(consulPath, servers, file, "raft.proconsul");
+    for (const { code, stderr } of await Promise.all(
+      names.map((name) => run(consulPath, ["migrate", "back", `-data-dir=${join(folder, name)}`, file])),
+    ))
+      assert.equal(code, 0, stderr);
+    servers = await startServers(consul);
+    await expectUndisturbed("back");
+  });
+});
