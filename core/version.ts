@@ -1,5 +1,5 @@
-/** The release of Consul whose behaviour, formats and wire this agent keeps. */
-export const consulVersion = "1.8.7";
+/** The release of Consul that this agent reports. docs/reference/differences.md says why. */
+export const consulVersion = "1.21.4";
 
 /** This program's own release. `npm version` copies it from package.json. */
 export const proconsulVersion = "0.2.0";

@@ -19,6 +19,8 @@ export function withPluginDefaults(sources: ConfigSources, options: PluginDefaul
     // Otherwise the agent would start outside its cluster, without the code's ACLs and TLS.
     if (settings.get("join_code") || sources.scalars.has("join_code")) requirePlugin("join-codes", "join_code", plugins);
     const answers: Settings[] = [];
+    // Only a user's own `connect.enabled` demands the plugin.
+    if (!plugins.some(({ name }) => name === "connect")) answers.push(new Map([["connect.enabled", false]]));
     for (const plugin of plugins)
       if (plugin.configDefaults !== undefined) answers.push(await plugin.configDefaults({ runtime, sources, settings, print }));
     return mergeSettings(answers);

@@ -8,6 +8,7 @@ import { dnsPlugin } from "../../plugins/dns/plugin.ts";
 import { execPlugin } from "../../plugins/exec/plugin.ts";
 import { grpcPlugin } from "../../plugins/grpc/plugin.ts";
 import { httpPlugin } from "../../plugins/http/plugin.ts";
+import { summariesPlugin } from "../../plugins/http/routes/summary-methods.ts";
 import { openapiPlugin } from "../../plugins/openapi/plugin.ts";
 import { telemetryPlugin } from "../../plugins/telemetry/plugin.ts";
 import { uiPlugin } from "../../plugins/ui/plugin.ts";
@@ -24,6 +25,7 @@ export const full: readonly AnyPlugin[] = [
   grpcPlugin,
   dnsPlugin,
   httpPlugin,
+  summariesPlugin,
   openapiPlugin,
   uiPlugin,
   watchesPlugin,
@@ -31,7 +33,7 @@ export const full: readonly AnyPlugin[] = [
   autoJoinPlugin,
 ];
 
-const needsSockets = ({ name }: AnyPlugin): boolean => ["telemetry", "grpc", "dns", "auto-join"].includes(name);
+const needsSockets = ({ name }: AnyPlugin): boolean => ["telemetry", "grpc", "summaries", "dns", "auto-join"].includes(name);
 
 /** `createAgent`. */
 export const embedded: Omit<Preset, "createRuntime"> = {

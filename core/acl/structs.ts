@@ -6,6 +6,7 @@ import type { AclFields, AclRecords, AclRow, AclTable, Link, RuleSources } from 
 import { rejected } from "../types/errors.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
 import { type JsonObject, withoutEmpty } from "../types/json.ts";
+import { templates } from "./templates.ts";
 
 /** A record as a user wants it. Its links have an ID or a name. A new record may lack its ID. */
 export type AclDraft = AclRow & {
@@ -177,9 +178,18 @@ function writeSources(sources: RuleSources, roles: readonly Link[], to: StructWr
     ),
     NodeIdentities: sources.nodeIdentities.map(({ node, datacenter }) => ({ NodeName: node, Datacenter: datacenter })),
     TemplatedPolicies: sources.templatedPolicies.map(({ template, name, datacenters }) =>
-      withoutEmpty({ TemplateName: template, TemplateVariables: writeVariables(name, to), Datacenters: datacenters }),
+      withoutEmpty({
+        TemplateID: templateId(template),
+        TemplateName: template,
+        TemplateVariables: writeVariables(name, to),
+        Datacenters: datacenters,
+      }),
     ),
   });
+}
+
+function templateId(name: string): string {
+  return templates.has(name) ? `00000000-0000-0000-0000-00000000000${templates.get(name)?.number}` : "";
 }
 
 function readSources(from: StructReader): RuleSources {

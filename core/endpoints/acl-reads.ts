@@ -38,8 +38,8 @@ export const aclReadMethods: { readonly [Kind in AclRecordKind | AclListKind]: R
     }),
   }),
   aclPolicies: listMethod("aclPolicies", "policies", {
-    encode: ({ except = "" }) => ({ Except: except }),
-    decode: (fields) => ({ kind: "aclPolicies", except: fields.text("Except") }),
+    encode: () => ({}),
+    decode: () => ({ kind: "aclPolicies" }),
   }),
   aclRoles: listMethod("aclRoles", "roles", {
     encode: ({ policy = "" }) => ({ Policy: policy }),
@@ -73,7 +73,7 @@ function recordMethod<Kind extends AclRecordKind>(kind: Kind, table: AclTable): 
     encode: (query) =>
       "by" in query
         ? { [query.by === "id" ? id : `${one}Name`]: query.value }
-        : { [id]: query.id, ...(table === "tokens" && { TokenIDType: "accessor" }) },
+        : { [id]: query.id, ...(table === "tokens" && { TokenIDType: "accessor", AllowMissing: true }) },
     decode(fields): QueryOf<AclRecordKind> {
       const query = aclRecordQuery(table, fields.text(id));
       return "by" in query && query.value === "" ? { ...query, by: "name", value: fields.text(`${one}Name`) } : query;

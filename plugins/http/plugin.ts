@@ -1,5 +1,5 @@
 /**
- * Consul's HTTP API, version 1.8.
+ * Consul's HTTP API.
  *
  *   listener ─► app.ts ─► target.ts, Hono's router ─► routes/* ─► core's AgentApi
  *               query*.ts, bodies.ts and json-decode.ts in, shapes.ts and json-write.ts out
@@ -7,8 +7,8 @@
  * Routes only translate. They turn parameters and bodies into commands and queries, and records
  * into JSON. The core decides what is allowed and what it means. Reads are shared (shared.ts): all
  * clients that ask the same question between two changes get the same bytes, which are made once.
- * Texts, statuses, the order of fields and the form of empty fields are those of Consul 1.8.7.
- * tests/cases/http has recordings of them. origin.ts keeps foreign web pages away.
+ * Statuses and fields are those of Consul 1.21 (tests/recordings), and most texts those of 1.8.7
+ * (tests/cases/http). origin.ts keeps foreign web pages away.
  *
  * Limits: bodies (`jsonBodyBytesMax`, `kv_max_value_size`, `txn_max_req_len`), headers
  * (`headerBytesMax`), connections per client (`http_max_conns_per_client`) and remembered targets

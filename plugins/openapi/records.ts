@@ -186,6 +186,13 @@ export const coordinate = named(
 export const created = named("Identifier", "The ID of a record that was written.", object({ ID: string }));
 
 /** Some answers repeat their headers in the body. */
-export const readMeta: Fields = { Index: int64, LastContact: int64, KnownLeader: boolean, ConsistencyLevel: string };
+export const readMeta: Fields = {
+  Index: int64,
+  LastContact: int64,
+  KnownLeader: boolean,
+  ConsistencyLevel: string,
+  ...each("NotModified? ResultsFilteredByACLs?", boolean),
+  "Backend?": integer,
+};
 
 export const maybeTime = orNull(time);

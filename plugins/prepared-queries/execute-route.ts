@@ -67,7 +67,13 @@ export async function execute(context: QueryContext, request: HttpRequest, execu
   const seen = translation(agent, { options: { datacenter } });
   function* parts(): JsonParts {
     const head = `{"Service":${jsonString(service)},"Nodes":[`;
-    const tail = jsonInOrder({ DNS: { TTL: dnsTtl }, Datacenter: datacenter, Failovers: failovers, ...metaFields(found) });
+    const tail = jsonInOrder({
+      DNS: { TTL: dnsTtl },
+      Datacenter: datacenter,
+      PeerName: "",
+      Failovers: failovers,
+      ...metaFields(found),
+    });
     yield `${yield* listParts(head, instances, (instance) => instanceJson(seen.instance(instance)))}],${tail.slice(1)}`;
   }
   const pieces = await inTurns(clock, jsonObjectPieces(parts(), isPretty(request, agent)));
@@ -135,6 +141,9 @@ function metaFields({ meta, consistency }: Provenance) {
     LastContact: Math.round(meta.lastContact * 1e6),
     KnownLeader: meta.knownLeader,
     ConsistencyLevel: effectiveConsistency(consistency),
+    NotModified: false,
+    Backend: 0,
+    ResultsFilteredByACLs: meta.isFiltered === true,
   };
 }
 

@@ -3,6 +3,7 @@ import { after } from "node:test";
 import { type Fetch, managementSecret } from "../support/acl.ts";
 import { type AclJson, aclApi, checkEveryRecord, trustedLogin } from "../support/acl-api.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { withoutChangesSince18 } from "../support/since-1.8.ts";
 import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { askBoth } from "./differential/ask-both.ts";
 import { eventually, findPeer } from "./peers.ts";
@@ -104,8 +105,9 @@ describe("the records of ACLs in our agent and in Consul 1.8.7", { skip }, () =>
     const file = `${temporaryFolder()}/archive`;
     assert.equal((await theirs().consul(["snapshot", "save", file])).code, 0);
     assert.equal((await ours().consul(["snapshot", "restore", file])).stderr, "");
+    const as18 = (json: unknown) => JSON.parse(withoutChangesSince18(JSON.stringify(json)));
     for (const path of ["policies", "roles", "binding-rules", "auth-method/moved"])
-      assert.deepEqual(await to(`GET ${path}`), await from(`GET ${path}`));
+      assert.deepEqual(as18(await to(`GET ${path}`)), as18(await from(`GET ${path}`)));
     assert.equal((await to("GET token/self", undefined, token.SecretID)).AccessorID, token.AccessorID);
     assert.deepEqual((await to("POST login", login))["ServiceIdentities"], [{ ServiceName: "web" }]);
     assert.deepEqual(await to("GET info/old"), await from("GET info/old"));

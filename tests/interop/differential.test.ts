@@ -16,6 +16,7 @@ import { assert, describe, it } from "../support/harness.ts";
 import { insist } from "../support/wait-limit.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, RunningAgent, root, temporaryFolder } from "../support/program.ts";
+import { as18 } from "../support/since-1.8.ts";
 import { Likeness, maskPorts } from "./differential/likeness.ts";
 import { Side, secondSync } from "./differential/side.ts";
 import { readSteps, type Step } from "./differential/steps.ts";
@@ -45,7 +46,7 @@ describe("our agent and Consul 1.8.7, asked the same", { skip }, () => {
 
   before(async () => {
     const start = async (command: string) => {
-      const agent = await RunningAgent.start({ command, args: settings });
+      const agent = await RunningAgent.start({ command, args: command === consul ? settings : [...settings, as18] });
       await agent.said(/Synced node info/);
       if (command === consul) await agent.said(secondSync);
       return new Side(agent, command, temporaryFolder());

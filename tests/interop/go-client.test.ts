@@ -50,14 +50,15 @@ async function runWithAgent(tests: string, name: string, agent: string): Promise
   }
 }
 
-/**
- * The only step that fails with our agent, for the words of an alert
- * (docs/reference/differences.md).
- */
-function checkKnownFailure(output: string): void {
-  assert.deepEqual(output.match(/(?<=--- FAIL: \w+\/)\S+/g), ["client_without_cert,_validation"], output);
-  assert.match(output, /remote error: tls: certificate required/);
-}
+/** The tests that fail with our agent, and how (docs/reference/differences.md). */
+const knownFailures: Readonly<Record<string, (output: string) => void>> = {
+  TestAPI_ClientTLSOptions(output) {
+    assert.deepEqual(output.match(/(?<=--- FAIL: \w+\/)\S+/g), ["client_without_cert,_validation"], output);
+    assert.match(output, /remote error: tls: certificate required/);
+  },
+  // Consul 1.21 has a second built-in policy.
+  TestAPI_ACLPolicy_List: (output) => assert.match(output, /should have 4 item\(s\), but has 5/),
+};
 
 function namesOf(tests: string): readonly string[] {
   const listed = execFileSync(tests, [`-test.list=${process.env["GO_TESTS"] ?? "."}`], { encoding: "utf8" });
@@ -76,10 +77,10 @@ describe("the official Go client", { concurrency }, () => {
     if ("missing" in tests) return skipAll(goPackage, tests.missing);
     if ("missing" in consul) return skipAll(goPackage, consul.missing);
     for (const name of namesOf(tests.path)) {
-      const differs = name === "TestAPI_ClientTLSOptions" && consul.path === consulPath;
-      it(`${goPackage}: ${name}${differs ? " fails only for the words of one alert" : ""}`, { skip }, async () => {
+      const differs = consul.path === consulPath ? knownFailures[name] : undefined;
+      it(`${goPackage}: ${name}${differs ? " fails only for a known difference" : ""}`, { skip }, async () => {
         const { code, stdout, stderr } = await runWithAgent(tests.path, name, consul.path);
-        if (differs) return checkKnownFailure(stdout);
+        if (differs) return differs(stdout);
         assert.ok(code === 0 && stdout.includes(`--- PASS: ${name} `), stdout + stderr);
       });
     }

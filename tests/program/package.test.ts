@@ -51,7 +51,7 @@ describe("the npm package", () => {
 
   it("brings the command consul", async () => {
     const { code, stdout } = await start(program, "node_modules/.bin/consul", "version");
-    assert.match(stdout, /^Consul v1\.8\.7\nProconsul v/);
+    assert.match(stdout, /^Consul v1\.21\.4\nProconsul v/);
     assert.equal(code, 0);
   });
 

@@ -95,7 +95,13 @@ describe("the records of ACLs", () => {
   it("show a token with its roles and all their policies", () =>
     withAgent(async (call) => {
       const policy = await call("PUT policy", { Name: "p", Rules: 'acl = "read"' });
-      const templated = [{ TemplateName: "builtin/service", TemplateVariables: { name: "web" } }];
+      const templated = [
+        {
+          TemplateID: "00000000-0000-0000-0000-000000000003",
+          TemplateName: "builtin/service",
+          TemplateVariables: { name: "web" },
+        },
+      ];
       const role = await call("PUT role", { Name: "r", Policies: [{ Name: "p" }], TemplatedPolicies: templated });
       assert.deepEqual(role["TemplatedPolicies"], templated);
       const token = await call("PUT token", { Roles: [{ Name: "r" }], Policies: [{ Name: "p" }] });
@@ -169,7 +175,7 @@ describe("the records of ACLs", () => {
     withAgent(async (call, agent) => {
       const policy = await call("GET policy/name/builtin%252Fglobal-read-only");
       const isListed = async (path: string) => JSON.stringify(await call(`GET ${path}`)).includes(policy.ID);
-      assert.deepEqual([await isListed("policies"), await isListed("policies?builtin")], [false, true]);
+      assert.ok(await isListed("policies"));
       const { SecretID } = await call("PUT token", { Policies: [{ Name: "builtin/global-read-only" }] });
       const status = async (method: string) => (await agent.fetch(`/v1/kv/a?token=${SecretID}`, { method })).status;
       assert.deepEqual([await status("PUT"), await status("GET")], [403, 404]);

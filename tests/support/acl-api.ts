@@ -86,7 +86,7 @@ export async function checkEveryRecord(call: AclCall, name: string): Promise<voi
     `auth-method/${name}`,
   ]) {
     assert.equal(await call(`DELETE ${path}`), true);
-    await assert.rejects(call(`GET ${path}`), /404|403 ACL not found/);
+    await assert.rejects(call(`GET ${path}`), /404|403 .*ACL not found/);
   }
   await assert.rejects(call("GET token/self", undefined, second.SecretID), /403 .*ACL not found/);
   await assert.rejects(call("PUT bootstrap"), /403 .*no longer allowed/);

@@ -64,7 +64,7 @@ const recordedAcl = { enabled: true, default_policy: "deny", tokens: { initial_m
 
 /** A server in this process, set up as the recorded ones were. `rpc` is its server port. */
 export async function recordedServer(config: object = {}) {
-  const server = await createAgent({ config: { node_name: "s", acl: recordedAcl, connect: { enabled: true }, ...config } });
+  const server = await createAgent({ config: { node_name: "s", acl: recordedAcl, ...config } });
   await server.fetch("/v1/kv/ready", { method: "PUT", headers: { "X-Consul-Token": "root" }, body: "1" });
   const [host = "", port] = ((await (await server.fetch("/v1/status/leader")).json()) as string).split(":");
   return { server, rpc: { host, port: Number(port) } satisfies Address };
@@ -74,7 +74,7 @@ export async function recordedServer(config: object = {}) {
 export function recordedClient(server: { readonly joinAddress: string | undefined }, config: object = {}) {
   const acl = { ...recordedAcl, tokens: { agent: "root" } };
   return createAgent({
-    config: { node_name: "c", server: false, retry_join: [server.joinAddress], acl, connect: { enabled: true }, ...config },
+    config: { node_name: "c", server: false, retry_join: [server.joinAddress], acl, ...config },
   });
 }
 

@@ -2,14 +2,19 @@
  * Where Consul 1.8.7 and 1.21 answer differently, we answer as 1.21 does, which tests/recordings
  * checks. A test that compares us with 1.8.7 removes these differences from both answers.
  */
+import { consulVersion } from "../../core/version.ts";
+
+/** With this flag, our agent has the version and the defaults of 1.8.7. */
+export const as18 = '-hcl=reported_version = "1.8.7" enable_central_service_config = false';
 
 /** Fields that only one of the two versions writes, with their values as patterns. */
 const changedFields: Readonly<Record<string, string>> = {
-  "consul-version": '"[^"]*"',
+  "consul-version|PrimaryDatacenter|BuildDate": '"[^"]*"',
   read_replica: '"false"',
   ft_si: '"1"',
   "Mode|PeerName|ServiceSocketPath|Interval|Timeout": '""',
-  "ExposedPort|Port|LocalBindPort": "0",
+  "ExposedPort|Port|LocalBindPort|Backend|api-gateway": "0",
+  "NotModified|ResultsFilteredByACLs": "false",
   "ServiceLocality|Config": "null",
 };
 
@@ -26,8 +31,20 @@ const changedHeaders = /\nX-Consul-Query-Backend: \S+| X-Consul-Query-Backend=\S
 /** In the tables of commands. */
 const changedCells = /,ft_si=1|, consul-version=\S+/g;
 
+/** The built-in records of ACLs, as 1.21 and as 1.8.7 have them. */
+const changedTexts: readonly (readonly [RegExp, string])[] = [
+  [/A built-in policy that grants read and write access to all Consul features/g, "Builtin Policy that grants unlimited access"],
+  [/\\nmesh = \\"write\\"\\npeering = \\"write\\"/g, ""],
+  [/,\s*\{\s*"ID": ?"[0-]+2",\s*"Name": ?"builtin\/global-read-only"[^}]*\}/g, ""],
+  [/Initial Management Token/g, "Master Token"],
+];
+
 /** Takes an answer as text, with or without its headers. */
 export function withoutChangesSince18(answer: string): string {
   const without = (text: string): string => text.replace(changedMembers, "");
-  return without(without(answer)).replace(changedHeaders, "").replace(changedCells, "");
+  const asIn18 = changedTexts.reduce((text, [later, earlier]) => text.replace(later, earlier), answer);
+  return without(without(without(asIn18)))
+    .replace(changedHeaders, "")
+    .replace(changedCells, "")
+    .replaceAll(consulVersion, "1.8.7");
 }

@@ -137,8 +137,7 @@ export type AclQuery =
       readonly ids?: readonly string[];
     }
   | { readonly kind: "aclPolicy"; readonly by: "id" | "name"; readonly value: string }
-  /** `except` is the ID of a policy to leave out. */
-  | { readonly kind: "aclPolicies"; readonly except?: string }
+  | { readonly kind: "aclPolicies" }
   | { readonly kind: "aclRole"; readonly by: "id" | "name"; readonly value: string }
   | { readonly kind: "aclRoles"; readonly policy?: string }
   | { readonly kind: "aclAuthMethod"; readonly id: string }

@@ -123,7 +123,7 @@ function* list(acl: AclTables, query: QueryOf<AclListKind>): Steps<AclAnswers[Ac
         (role) => selects(query.policy, role.policies),
       );
     case "aclPolicies":
-      return acl.policies.rows().filter(({ id }) => id !== query.except);
+      return acl.policies.rows();
     case "aclAuthMethods":
       return acl.authMethods.rows();
     case "aclBindingRules":

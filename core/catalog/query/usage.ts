@@ -7,7 +7,14 @@ import { topics } from "../tables/watch.ts";
 const nodesAndServices: readonly Topic[] = [topics.nodes, topics.services];
 
 /** The kinds of instances that belong to the mesh, as Consul counts them. */
-const meshKinds = ["connect-native", "connect-proxy", "ingress-gateway", "mesh-gateway", "terminating-gateway"] as const;
+const meshKinds = [
+  "api-gateway",
+  "connect-native",
+  "connect-proxy",
+  "ingress-gateway",
+  "mesh-gateway",
+  "terminating-gateway",
+] as const;
 
 export function usage(tables: Tables): Evaluation<Answers["usage"]> {
   const mesh: Record<string, number> = Object.fromEntries(meshKinds.map((kind) => [kind, 0]));

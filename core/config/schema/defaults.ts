@@ -16,7 +16,6 @@ export const fixedSettings: Settings = settingsOf(configKeys.filter((row) => row
 /** Settings for a single server with short timers. Consul's `-dev` also opens a port for Envoy. */
 export const devSettings: Settings = new Map<string, Setting>([
   ["bind_addr", "127.0.0.1"],
-  ["connect.enabled", true],
   ["disable_anonymous_signature", true],
   ["disable_keyring_file", true],
   ["enable_debug", true],

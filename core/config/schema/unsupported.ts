@@ -72,8 +72,9 @@ export const gaps: readonly Gap[] = [
     ],
     missing: "has no effect; this agent keeps its log in a format of its own, with checksums",
   },
+  { keys: ["raft_prevote_disabled"], missing: "has no effect; servers always use pre-vote" },
   { keys: ["read_threads"], missing: "has no effect; to answer more reads, add servers with read_replica = true" },
-  { keys: ["experiments"], missing: "Consul's experiments are left out" },
+  { keys: ["experiments", "feature_gates"], missing: "Consul's experiments are left out" },
   {
     keys: ["limits.request_limits.mode"],
     missing: "servers do not limit requests per second; set limits.rpc_rate at each agent",
@@ -142,6 +143,7 @@ const enterpriseKeys = [
   "acl.msp_disable_bootstrap",
   "acl.tokens.managed_service_provider",
   "audit.enabled",
+  "audit.rpc_enabled",
   "license_path",
   "partition",
 ];

@@ -6,9 +6,7 @@ import {
   type AclRecords,
   type AclTable,
   keepsTokens,
-  type Link,
   readKey,
-  readOnlyPolicyId,
   type TokenRecord,
 } from "../../../core/agent/extension.ts";
 import type { QueryOf } from "../../../core/plugin/mod.ts";
@@ -28,6 +26,7 @@ import {
   serveShared,
   textReply,
 } from "../../http/extension.ts";
+import { linkedRecords } from "../linked-records.ts";
 import { listedJson, recordJson } from "./json.ts";
 
 const shared = { showConsistency: false, errorsCarryIndex: true } as const;
@@ -58,8 +57,7 @@ export function readList(context: ApiContext, request: HttpRequest, table: AclTa
   const [policy, role, authMethod] = [given("policy"), given("role"), given("authmethod")];
   const queries: Record<AclTable, QueryOf<AclListKind>> = {
     tokens: { kind: "aclTokens", policy, role, authMethod, service: given("servicename") },
-    // Clients of Consul 1.8 count on a single built-in policy.
-    policies: { kind: "aclPolicies", except: request.query.has("builtin") ? "" : readOnlyPolicyId },
+    policies: { kind: "aclPolicies" },
     roles: { kind: "aclRoles", policy },
     authMethods: { kind: "aclAuthMethods" },
     bindingRules: { kind: "aclBindingRules", authMethod },
@@ -77,14 +75,6 @@ export function readList(context: ApiContext, request: HttpRequest, table: AclTa
 export async function readExpanded(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { store, config } = context.agent;
   const { options, blocking } = parametersOf(context, request, "tokens");
-  const linked = async <Table extends "policies" | "roles">(table: Table, links: readonly Link[]) => {
-    const found: AclRecords[Table][] = [];
-    for (const id of new Set(links.map((link) => link.id))) {
-      const { answer } = await store.read<AclRecordKind>(aclRecordQuery(table, id), options);
-      if (answer !== undefined) found.push(answer as AclRecords[Table]);
-    }
-    return found;
-  };
   const query = { kind: "aclToken", id: request.rest } as const;
   const { cancel: _, ...asked } = options;
   const { meta, rendered: found } = await store.readShared<"aclToken", { readonly token: TokenRecord | undefined }>(
@@ -96,14 +86,10 @@ export async function readExpanded(context: ApiContext, request: HttpRequest): P
     const reply = missing("token");
     return { ...reply, headers: [...reply.headers, ...metaHeaders(meta)] };
   }
-  const roles = await linked("roles", token.roles);
-  const policies = await linked(
-    "policies",
-    [token, ...roles].flatMap((holder) => holder.policies),
-  );
+  const { policies, roles } = await linkedRecords(store, token, options);
   const expanded = {
     ExpandedPolicies: policies.map((policy) => recordJson("policies", policy)),
-    ExpandedRoles: roles.map((role) => recordJson("roles", role)),
+    ExpandedRoles: roles.length === 0 ? null : roles.map((role) => recordJson("roles", role)),
     NamespaceDefaultPolicyIDs: null,
     NamespaceDefaultRoleIDs: null,
     AgentACLDefaultPolicy: config.acl.defaultPolicy,

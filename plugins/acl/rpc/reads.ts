@@ -22,7 +22,8 @@ import {
   unknownToken,
   wireNames,
 } from "../../../core/agent/extension.ts";
-import { type Clock, inTurns, type LogIndex, utf8 } from "../../../core/plugin/mod.ts";
+import { type Clock, inTurns, type LogIndex, rejected, utf8 } from "../../../core/plugin/mod.ts";
+import { linkedRecords } from "../linked-records.ts";
 import type { AclAdminApi, GrantsSource } from "../requests.ts";
 
 export function aclReadHandlers(
@@ -30,7 +31,7 @@ export function aclReadHandlers(
   admin: AclAdminApi & GrantsSource,
 ): readonly NamedHandler[] {
   const { aclToken, aclTokens, ...others } = aclReadMethods;
-  const byAccessor = whereTokensAre(served, readHandler(served, aclToken));
+  const byAccessor = whereTokensAre(served, tokenHandler(served));
   const bySecret = ownTokenHandler(admin, served.config().datacenter);
   return [
     ...readHandlers(served, ...Object.values(others)),
@@ -42,6 +43,34 @@ export function aclReadHandlers(
     ["ACL.PolicyResolve", resolveHandler(admin, "policies")],
     ["ACL.RoleResolve", resolveHandler(admin, "roles")],
   ];
+}
+
+/**
+ * Reads a token by its accessor. Consul's agents expect an error for a missing one. Ours send
+ * `AllowMissing`, because that error could also mean the caller's own token.
+ */
+function tokenHandler(served: HandlerContext): RpcHandler {
+  const read = readHandler(served, aclReadMethods.aclToken);
+  return async (args, call) => {
+    const reply = (await read(args, call)) as Struct;
+    if (args.flag("AllowMissing")) return reply;
+    const { consistency, token } = decodeQueryOptions(args);
+    const options = { consistency, token, datacenter: requestDatacenter(args), cancel: call.cancel };
+    const { answer } = await served.store.read<"aclToken">({ kind: "aclToken", id: args.text("TokenID") }, options);
+    if (answer === undefined) throw rejected("token does not exist: ACL not found");
+    const { datacenter, nodeName, acl } = served.config();
+    const whole = { ...reply, SourceDatacenter: options.datacenter || datacenter };
+    if (!args.flag("Expanded")) return whole;
+    const { policies, roles } = await linkedRecords(served.store, answer, options);
+    return {
+      ...whole,
+      ExpandedPolicies: policies.map((policy) => encodeAclRecord("policies", policy)),
+      ExpandedRoles: roles.length === 0 ? null : roles.map((role) => encodeAclRecord("roles", role)),
+      AgentACLDefaultPolicy: acl.defaultPolicy,
+      AgentACLDownPolicy: acl.downPolicy,
+      ResolvedByAgent: nodeName,
+    };
+  };
 }
 
 function batchHandler(

@@ -16,7 +16,7 @@ export async function send(api: Api, method: "PUT" | "POST", path: string, body:
 }
 
 export async function listRecords(api: Api, kind: Pick<Kind, "plural">, query: QueryParameters = {}): Promise<readonly Fields[]> {
-  return listOf(await api.getJson(`/v1/acl/${kind.plural}`, kind.plural === "policies" ? { builtin: "" } : query));
+  return listOf(await api.getJson(`/v1/acl/${kind.plural}`, query));
 }
 
 export async function readRecord(api: Api, kind: Kind, key: string, query: QueryParameters = {}): Promise<Fields> {

@@ -1,5 +1,5 @@
 /**
- * The configuration that /v1/agent/self shows under DebugConfig. It has the 206 keys of Consul 1.8.
+ * The configuration that /v1/agent/self shows under DebugConfig. It has the keys of Consul 1.8.
  * Keys of features that this agent does not have show what Consul shows if the feature is off.
  * Secrets are shown as "hidden".
  */
@@ -335,6 +335,8 @@ const switchedOff: JsonObject = {
   ExposeMinPort: 21500,
   GRPCAddrs: [],
   GRPCPort: -1,
+  // Nomad reads this one from an agent of 1.14 or later that it reaches by HTTPS.
+  GRPCTLSPort: -1,
   KeyFile: "hidden",
   PrimaryGateways: [],
   PrimaryGatewaysInterval: "30s",

@@ -96,8 +96,9 @@ function self(context: ApiContext, request: HttpRequest): HttpReply {
   const { agent } = context;
   const { config } = agent;
   const summary =
-    `{"Datacenter":${jsonString(config.datacenter)},"NodeName":${jsonString(config.nodeName)},"NodeID":${jsonString(agent.nodeId)},` +
-    `"Revision":"","Server":${config.server},"Version":${jsonString(agent.version)}}`;
+    `{"Datacenter":${jsonString(config.datacenter)},"PrimaryDatacenter":${jsonString(config.acl.primaryDatacenter || config.datacenter)},` +
+    `"NodeName":${jsonString(config.nodeName)},"NodeID":${jsonString(agent.nodeId)},` +
+    `"Revision":"","Server":${config.server},"Version":${jsonString(agent.version)},"BuildDate":"1970-01-01T00:00:01Z"}`;
   const coordinate = config.disableCoordinates ? "null" : coordinateJson(agent.cluster.coordinate());
   const json =
     `{"Config":${summary},"DebugConfig":${jsonValue(debugConfig(agent))},"Coord":${coordinate},"Member":${memberJson(agent.cluster.self())},` +

@@ -6,8 +6,12 @@ import { rowsBetweenPauses, sorted, type Steps } from "../../../core/types/steps
 
 type Tally = { readonly Name: string } & Record<"Total" | "Passing" | "Warning" | "Critical", number>;
 
-/** As in Consul, an instance's status depends only on its own checks, not on its node's. */
 export function* catalogOverview(dump: Iterable<NodeInfo | undefined>): Steps<JsonParts> {
+  return parts(yield* talliesOf(dump));
+}
+
+/** As in Consul, an instance's status depends only on its own checks, not on its node's. */
+export function* talliesOf(dump: Iterable<NodeInfo | undefined>): Steps<Readonly<Record<string, readonly Tally[]>>> {
   const [nodes, services, checks] = [new Tallies(), new Tallies(), new Tallies()];
   let seen = 0;
   for (const info of dump) {
@@ -26,7 +30,7 @@ export function* catalogOverview(dump: Iterable<NodeInfo | undefined>): Steps<Js
     }
     nodes.add({ name: "", status: worst.get("") ?? "passing" });
   }
-  return parts({ Nodes: yield* nodes.sorted(), Services: yield* services.sorted(), Checks: yield* checks.sorted() });
+  return { Nodes: yield* nodes.sorted(), Services: yield* services.sorted(), Checks: yield* checks.sorted() };
 }
 
 class Tallies {

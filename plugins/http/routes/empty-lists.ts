@@ -14,14 +14,19 @@ import { rendered } from "../shared.ts";
 const emptyLists = ["/v1/exported-services", "/v1/imported-services", "/v1/peerings"];
 
 export function emptyListRoutes(context: ApiContext): readonly Route[] {
-  return emptyLists.map((path) => ({ path, needs: "store", methods: ["GET"], handle: (request) => emptyList(context, request) }));
+  return emptyLists.map((path) => ({
+    path,
+    needs: path === "/v1/peerings" ? { resource: "peering", action: "read" } : "store",
+    methods: ["GET"],
+    handle: (request) => emptyList(context, request),
+  }));
 }
 
 export function emptyList(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const parameters = readWithoutNamespace(request, context.agent);
   return serveShared<"nodeSessions">(context, request, {
-    // No node has an empty name. So this list, too, is empty and never changes.
-    query: { kind: "nodeSessions", node: "" },
+    // Every version of Consul answers this, and it never changes. Later ones refuse an empty name.
+    query: { kind: "nodeSessions", node: "-" },
     parameters,
     showConsistency: false,
     errorsCarryIndex: true,

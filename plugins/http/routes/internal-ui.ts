@@ -1,8 +1,6 @@
 /** /v1/internal/ui/: the lists that the web UI shows. */
 import type { CheckedInstance } from "../../../core/catalog/model/records.ts";
 import type { GatewayInstance } from "../../../core/catalog/model/connect-records.ts";
-import { defaultIntentionAction } from "../../../core/config/acl.ts";
-import { endOf, type Side } from "../../../core/connect/intentions.ts";
 import { jsonInOrder, type JsonParts } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
@@ -16,7 +14,7 @@ import { rendered, renderedList, renderedObject, renderers, type RenderLong, wit
 import { catalogOverview } from "./catalog-overview.ts";
 import { requiredName } from "./selection.ts";
 import { gatewaySummaries, summaries, type Summary, summaryFields } from "./service-summary.ts";
-import { serviceTopology } from "./service-topology.ts";
+import { centreOf, serviceTopology } from "./service-topology.ts";
 
 type Page = (context: ApiContext, request: HttpRequest, parameters: ReadParameters) => Promise<HttpReply>;
 
@@ -107,26 +105,11 @@ async function topology(context: ApiContext, request: HttpRequest, parameters: R
   const kind = request.query.get("kind");
   if (kind !== "" && kind !== "ingress-gateway") throw new HttpError(400, `Unsupported service kind ${goQuote(kind)}`);
   const { config, store } = context.agent;
-  // The page must also work without a leader.
-  const options = { ...parameters.options, consistency: "stale" } as const;
-  const match = (side: Side) => store.read<"intentionMatch">({ kind: "intentionMatch", side, ends: [endOf(name)] }, options);
-  const [from, to, defaults] = await Promise.all([
-    match("source"),
-    match("destination"),
-    store.read<"serviceConfig">({ kind: "serviceConfig", name, upstreams: [] }, options),
-  ]);
-  const protocol = defaults.answer.ProxyConfig?.["protocol"] ?? "tcp";
-  const centre = {
-    name,
-    datacenter: options.datacenter ?? config.datacenter,
-    protocol,
-    matched: { source: from.answer.flat(), destination: to.answer.flat() },
-    defaultAction: defaultIntentionAction(config.acl),
-  };
+  const centre = await centreOf(store, config, name, parameters.options);
   return serveShared<"serviceDump">(context, request, {
     ...shared,
     query: { kind: "serviceDump" },
-    layout: JSON.stringify([name, protocol, from.meta.index, to.meta.index]),
+    layout: centre.key,
     parameters,
     ...renderers(asObject<CheckedInstance>((found) => serviceTopology(found, centre))),
   });

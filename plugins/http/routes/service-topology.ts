@@ -3,6 +3,9 @@
  *
  * The registrations of proxies name the calls, and the intentions judge them.
  */
+import type { ReadOptions, StoreApi } from "../../../core/api/store.ts";
+import { defaultIntentionAction } from "../../../core/config/acl.ts";
+import type { AgentConfig } from "../../../core/config/config.ts";
 import type { CheckedInstance, ServiceRecord } from "../../../core/catalog/model/records.ts";
 import { decidingFor, type Ends, endOf, type Intention, type Side, sameEnds } from "../../../core/connect/intentions.ts";
 import { jsonInOrder, type JsonParts, listParts } from "../../../core/go/json-write.ts";
@@ -17,12 +20,49 @@ interface Centre {
   /** The intentions that apply to the service as a source, and as a destination. */
   readonly matched: Readonly<Record<Side, readonly Intention[]>>;
   readonly defaultAction: Intention["action"];
+  /** Changes with the other fields. */
+  readonly key: string;
 }
 
-export function* serviceTopology(
+/** Reads what the topology of a service depends on, besides the instances. */
+export async function centreOf(store: StoreApi, config: AgentConfig, name: string, asked: ReadOptions): Promise<Centre> {
+  // The page must also work without a leader.
+  const options = { ...asked, consistency: "stale" } as const;
+  const match = (side: Side) => store.read<"intentionMatch">({ kind: "intentionMatch", side, ends: [endOf(name)] }, options);
+  const [from, to, defaults] = await Promise.all([
+    match("source"),
+    match("destination"),
+    store.read<"serviceConfig">({ kind: "serviceConfig", name, upstreams: [] }, options),
+  ]);
+  const protocol = defaults.answer.ProxyConfig?.["protocol"] ?? "tcp";
+  return {
+    name,
+    datacenter: options.datacenter || config.datacenter,
+    protocol,
+    matched: { source: from.answer.flat(), destination: to.answer.flat() },
+    defaultAction: defaultIntentionAction(config.acl),
+    key: JSON.stringify([name, protocol, from.meta.index, to.meta.index]),
+  };
+}
+
+export function* serviceTopology(dump: Iterable<CheckedInstance | undefined>, centre: Centre): Steps<JsonParts> {
+  const { instances, up, down } = yield* neighboursOf(dump, centre);
+  return parts(centre.protocol, {
+    up: yield* entries(instances, up.names, centre.datacenter, up.verdictOn),
+    down: yield* entries(instances, down.names, centre.datacenter, down.verdictOn),
+  });
+}
+
+export interface Neighbours {
+  readonly names: ReadonlySet<string>;
+  readonly verdictOn: (name: string) => JsonObject;
+}
+
+/** Returns all instances, the services that the centre calls, and those that call it. */
+export function* neighboursOf(
   dump: Iterable<CheckedInstance | undefined>,
-  { name, datacenter, protocol, matched, defaultAction }: Centre,
-): Steps<JsonParts> {
+  { name, datacenter, matched, defaultAction }: Centre,
+): Steps<{ readonly instances: readonly CheckedInstance[]; readonly up: Neighbours; readonly down: Neighbours }> {
   const instances: CheckedInstance[] = [];
   const [upstreams, downstreams] = [new Set<string>(), new Set<string>()];
   for (const instance of dump) {
@@ -39,10 +79,7 @@ export function* serviceTopology(
     verdict({ source: endOf(name), destination: endOf(other) }, matched.source, defaultAction);
   const fromDownstream = (other: string) =>
     verdict({ source: endOf(other), destination: endOf(name) }, matched.destination, defaultAction);
-  return parts(protocol, {
-    up: yield* entries(instances, upstreams, datacenter, toUpstream),
-    down: yield* entries(instances, downstreams, datacenter, fromDownstream),
-  });
+  return { instances, up: { names: upstreams, verdictOn: toUpstream }, down: { names: downstreams, verdictOn: fromDownstream } };
 }
 
 function verdict(ends: Ends, matched: readonly Intention[], defaultAction: Intention["action"]): JsonObject {
@@ -56,11 +93,12 @@ function verdict(ends: Ends, matched: readonly Intention[], defaultAction: Inten
   };
 }
 
-/** Leaves out prepared queries, and services of other datacenters. */
+/** Leaves out prepared queries, and services of other datacenters and of peers. */
 function calledBy({ proxy }: ServiceRecord, datacenter: string): readonly string[] {
   const listed = proxy?.["Upstreams"];
   return (Array.isArray(listed) ? listed : [])
     .filter(isObject)
+    .filter((upstream) => !upstream["DestinationPeer"])
     .filter(
       (upstream) => upstream["DestinationType"] !== "prepared_query" && (upstream["Datacenter"] || datacenter) === datacenter,
     )

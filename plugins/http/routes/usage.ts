@@ -5,7 +5,7 @@ import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { isPretty, readParameters } from "../query.ts";
 import { jsonReply } from "../reply.ts";
-import { effectiveConsistency } from "../shared.ts";
+import { effectiveConsistency, metaHeaders } from "../shared.ts";
 
 export function usageRoutes(context: ApiContext): readonly Route[] {
   return [{ path: "/v1/operator/usage", methods: ["GET"], handle: (request) => usage(context, request) }];
@@ -27,11 +27,17 @@ async function usage({ agent }: ApiContext, request: HttpRequest): Promise<HttpR
   const counts = found.map(({ datacenter, answer }) => `${jsonString(datacenter)}:${usageJson(answer)}`).sort();
   const index = Math.max(...found.map(({ meta }) => meta.index));
   const lastContact = Math.trunc(Math.max(...found.map(({ meta }) => meta.lastContact)));
+  const knownLeader = found.every(({ meta }) => meta.knownLeader);
   const json =
     `{"Usage":{${counts.join(",")}},"Index":${index},"LastContact":${lastContact},` +
-    `"KnownLeader":${found.every(({ meta }) => meta.knownLeader)},"ConsistencyLevel":"${effectiveConsistency(consistency)}",` +
+    `"KnownLeader":${knownLeader},"ConsistencyLevel":"${effectiveConsistency(consistency)}",` +
     '"NotModified":false,"Backend":0,"ResultsFilteredByACLs":false}';
-  return jsonReply(json, isPretty(request, agent));
+  const headers = metaHeaders({ index, lastContact, knownLeader });
+  return jsonReply(json, isPretty(request, agent), 200, [
+    ...headers,
+    "X-Consul-Effective-Consistency",
+    effectiveConsistency(consistency),
+  ]);
 }
 
 function usageJson({ nodes, services, instances, billable, mesh }: Answers["usage"]): string {

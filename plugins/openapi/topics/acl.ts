@@ -48,7 +48,9 @@ const grants: Fields = {
   "Policies?": links,
   "ServiceIdentities?": list(object({ ServiceName: string, "Datacenters?": strings })),
   "NodeIdentities?": list(object(each("NodeName Datacenter", string))),
-  "TemplatedPolicies?": list(object({ TemplateName: string, "TemplateVariables?": variables, "Datacenters?": strings })),
+  "TemplatedPolicies?": list(
+    object({ "TemplateID?": string, TemplateName: string, "TemplateVariables?": variables, "Datacenters?": strings }),
+  ),
 };
 
 const tokenFields: Fields = {
@@ -240,7 +242,6 @@ export const aclTopic: Topic = {
         Rules: "HCL or JSON.",
         Datacenters: "The policy counts only in these. The default is all.",
       }),
-      filters: [query("builtin", flag, "Also lists the policy `builtin/global-read-only`.")],
     }),
     "GET /v1/acl/policy/name/{name}": read("Read a policy by its name", policy),
     ...collection({ one: "role", many: "roles", schema: role, body: decoded("RoleDefinition"), filters: [byPolicy] }),

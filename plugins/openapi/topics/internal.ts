@@ -124,7 +124,7 @@ export const compatibilityTopic: Topic = {
     "Proconsul has neither cluster peering nor federation states. These routes exist because clients of Consul call them.",
   names: { datacenter: "The name of a datacenter." },
   operations: {
-    "GET /v1/peerings": empty("List peerings"),
+    "GET /v1/peerings": { ...empty("List peerings"), acl: "`peering:read`" },
     "GET /v1/exported-services": empty("List exported services"),
     "GET /v1/imported-services": empty("List imported services"),
     "GET /v1/internal/federation-states": refused("List federation states"),

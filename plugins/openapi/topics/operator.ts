@@ -13,8 +13,7 @@ import {
   query,
   reading,
   stale,
-  type Topic,
-} from "../operation.ts";
+  type Topic, effective} from "../operation.ts";
 import { readMeta } from "../records.ts";
 import {
   boolean,
@@ -103,8 +102,6 @@ const counts = object({
 const usage = object({
   Usage: map(counts),
   ...readMeta,
-  ...each("NotModified ResultsFilteredByACLs", boolean),
-  Backend: integer,
 });
 const joinCode = object({ ...each("ID Status", string), ...each("SecondsLeft Uses", integer), UsedBy: strings });
 
@@ -189,7 +186,7 @@ export const operatorTopic: Topic = {
     "GET /v1/operator/usage": {
       summary: "Count nodes and services",
       acl: toRead,
-      uses: [query("global", flag, "Counts in all known datacenters."), reading],
+      uses: [query("global", flag, "Counts in all known datacenters."), reading, indexHeader, leaderHeaders, effective],
       answers: { 200: json(usage, "The counts by datacenter.") },
     },
     "GET /v1/operator/keyring": {

@@ -46,6 +46,7 @@ const executed = object({
   DNS: dns,
   Datacenter: [string, "The datacenter of the instances."],
   Failovers: [integer, "The number of other datacenters that were asked."],
+  "PeerName?": string,
   ...readMeta,
 });
 

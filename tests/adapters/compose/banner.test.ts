@@ -11,7 +11,7 @@ async function rowOf(name: string, settings: string): Promise<string | undefined
 
 describe("the startup banner", () => {
   it("names the release of Proconsul beside that of Consul", async () => {
-    assert.deepEqual([await rowOf("Version", ""), await rowOf("Proconsul", "")], ["'1.8.7'", `'${proconsulVersion}'`]);
+    assert.deepEqual([await rowOf("Version", ""), await rowOf("Proconsul", "")], ["'1.21.4'", `'${proconsulVersion}'`]);
   });
 
   for (const [settings, location] of [

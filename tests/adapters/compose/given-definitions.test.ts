@@ -32,7 +32,7 @@ describe("a definition that a program gives", () => {
     ["a misspelt key", { prot: 80 }, /unknown key "prot"/],
     ["a misspelt key further down", { connect: { sidecar_service: { check: { intervall: 1 } } } }, /check\.intervall"/],
     ["two spellings of a key", { enable_tag_override: true, enableTagOverride: false }, /"enableTagOverride"/],
-    ["a key without effect", { socket_path: "/run/web" }, /"socket_path" has no effect/],
+    ["a key without effect", { partition: "east" }, /"partition" has no effect/],
     ["an unknown kind", { kind: "proxy" }, /unknown kind "proxy"/],
     ["a wrong type", { port: "80" }, /'port' expected type 'int'/],
     ["a duration without a unit", { check: { ttl: "10" } }, /ttl: invalid duration/],

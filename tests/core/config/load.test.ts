@@ -56,7 +56,6 @@ describe("defaults", () => {
       bootstrap: true,
       dataDir: "/var/x",
       retention: { changesMax: 10_000, changesBytesMax: 33_554_432, versionsMax: 20, versionsBytesMax: 16_777_216, prefixes: [] },
-      connect: { ...devConfig.connect, isEnabled: false },
       bindAddr: "0.0.0.0",
       advertiseAddr: "192.0.2.2",
       advertiseAddrWan: "192.0.2.2",
@@ -492,7 +491,7 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
   nodeId: "",
   nodeMeta: {},
   locality: undefined,
-  reportedVersion: "1.8.7",
+  reportedVersion: "1.21.4",
   protocol: 2,
   dataDir: undefined,
   bindAddr: "127.0.0.1",
@@ -672,5 +671,5 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
   disableCoordinates: false,
   disableHostNodeId: true,
   bootstrapEntries: [],
-  enableCentralServiceConfig: false,
+  enableCentralServiceConfig: true,
 };

@@ -203,7 +203,7 @@ function isOurs(row: Fields): boolean {
 function inOrder(rows: readonly Fields[]): string {
   const shared = ["ID", "Service", "Tags", "Meta", "Port", "Address", "CheckID", "Name", "Status", "Notes", "ServiceID"];
   return rows
-    .map((row) => JSON.stringify(shared.map((field) => (isNothing(row[field]) ? null : row[field]))))
+    .map((row) => JSON.stringify(shared.map((field) => (isNothing(row[field]) || row[field] === 0 ? null : row[field]))))
     .sort()
     .join("\n");
 }

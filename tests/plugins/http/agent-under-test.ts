@@ -225,6 +225,7 @@ function createLocal(config: AgentConfig, clock: VirtualClock, logger: Logger, a
   registrations.attach({
     add: (definition: { readonly id: string; readonly ttl: number }) => void (definition.ttl > 0 && ttls.add(definition.id)),
     remove: (id: string) => void ttls.delete(id),
+    definitionOf: () => undefined,
     updateTtl(id: string, status: "passing" | "warning" | "critical", output: string): boolean {
       if (!ttls.has(id)) return false;
       registrations.onCheckResult(id, status, output);

@@ -287,11 +287,11 @@ describe("dev mode", () => {
 });
 
 describe("/v1/agent/self", () => {
-  it("shows the configuration under Consul's 206 keys", async () => {
+  it("shows the configuration under Consul's keys", async () => {
     const agent = await createAgentUnderTest();
     const self = (await (await ask(agent, { target: "/v1/agent/self" })).json()) as Record<string, Record<string, unknown>>;
     assert.deepEqual(Object.keys(self), ["Config", "DebugConfig", "Coord", "Member", "Stats", "Meta"]);
-    assert.equal(Object.keys(self["DebugConfig"]!).length, 206);
+    assert.equal(Object.keys(self["DebugConfig"]!).length, 207);
     assert.equal(self["DebugConfig"]!["NodeName"], "node-a");
     assert.deepEqual(self["Meta"], { "consul-network-segment": "", "consul-version": consulVersion, env: "inv" });
   });

@@ -1,0 +1,117 @@
+/**
+ * The RPC methods behind three routes of Consul's client agents. Our own agents work these answers
+ * out by themselves, so that the routes also work under servers of Consul 1.8.
+ */
+import { permissionsTo } from "../../../core/acl/operations.ts";
+import type { ServerHealth } from "../../../core/api/autopilot.ts";
+import { readKey } from "../../../core/api/read-key.ts";
+import type { ReadOptions } from "../../../core/api/store.ts";
+import type { CheckedInstance } from "../../../core/catalog/model/records.ts";
+import type { Fields } from "../../../core/codec/fields.ts";
+import { type Encodable, Encoded, encodeList, encodePieces } from "../../../core/codec/msgpack.ts";
+import { decodeQueryOptions, encodeQueryMeta } from "../../../core/endpoints/wire/query-options.ts";
+import { encodeCheckedInstance } from "../../../core/endpoints/wire/records.ts";
+import { encodeMap, encodeTime, nanoseconds, type Struct } from "../../../core/endpoints/wire/values.ts";
+import type { Plugin, PluginContext } from "../../../core/plugin/plugin.ts";
+import { rpcMethods } from "../../../core/plugin/server.ts";
+import { inTurns } from "../../../core/time/turns.ts";
+import type { Cancel } from "../../../core/types/cancel.ts";
+import { rejected } from "../../../core/types/errors.ts";
+import type { StringMap } from "../../../core/types/json.ts";
+import { finish, type Steps, visitAll } from "../../../core/types/steps.ts";
+import { talliesOf } from "./catalog-overview.ts";
+import { destinationOf } from "./service-summary.ts";
+import { centreOf, type Neighbours, neighboursOf } from "./service-topology.ts";
+
+type Context = PluginContext<unknown>;
+
+export const summariesPlugin: Plugin = {
+  name: "summaries",
+  setup(context) {
+    const inspect = () => permissionsTo.inspect;
+    for (const [name, needs, answer] of [
+      ["Operator.AutopilotState", inspect, autopilotState],
+      ["Internal.CatalogOverview", inspect, catalogOverview],
+      ["Internal.ServiceTopology", "store", serviceTopology],
+    ] as const)
+      context.extend(rpcMethods, { name, needs, handle: (args, { cancel }) => answer(context, args, cancel) });
+  },
+};
+
+function optionsOf(args: Fields): ReadOptions {
+  const { consistency, token } = decodeQueryOptions(args);
+  return { consistency, token };
+}
+
+async function autopilotState({ agent, rpc }: Context, args: Fields): Promise<Encodable> {
+  const options = optionsOf(args);
+  const { healthy, failureTolerance, servers = [] } = await agent.autopilot.health(options);
+  const nodes = await rpc.store.read<"nodes">({ kind: "nodes" }, options);
+  const metaOf = new Map(nodes.answer.map(({ id, meta }) => [id, meta]));
+  return {
+    Healthy: healthy,
+    FailureTolerance: failureTolerance,
+    Leader: servers.find(({ leader }) => leader)?.id ?? "",
+    Voters: servers.filter(({ voter }) => voter).map(({ id }) => id),
+    Servers: new Map(servers.map((server) => [server.id, serverState(server, metaOf.get(server.id))])),
+  };
+}
+
+function serverState(server: ServerHealth, meta: StringMap | undefined): Struct {
+  return {
+    Server: {
+      ID: server.id,
+      Name: server.name,
+      Address: server.address,
+      NodeStatus: server.status,
+      Version: server.version,
+      Meta: encodeMap(meta),
+      RaftVersion: 3,
+      IsLeader: server.leader,
+      NodeType: server.readReplica ? "read-replica" : "voter",
+    },
+    State: server.leader ? "leader" : server.voter ? "voter" : "non-voter",
+    Stats: { LastContact: nanoseconds(server.lastContact), LastTerm: server.lastTerm, LastIndex: server.lastIndex },
+    Health: { Healthy: server.healthy, StableSince: encodeTime(server.stableSince) },
+  };
+}
+
+async function catalogOverview({ rpc, runtime }: Context, args: Fields, cancel: Cancel): Promise<Encodable> {
+  const { answer } = await rpc.store.read<"nodeDump">({ kind: "nodeDump" }, { ...optionsOf(args), cancel });
+  return inTurns(runtime.clock, talliesOf(answer));
+}
+
+async function serviceTopology({ agent, rpc }: Context, args: Fields, cancel: Cancel): Promise<Encodable> {
+  const name = args.text("ServiceName");
+  if (name === "") throw rejected("Must provide service name");
+  const options = optionsOf(args);
+  const centre = await centreOf(rpc.store, agent.config, name, options);
+  function* renderLong(dump: Iterable<CheckedInstance | undefined>): Steps<{ topology: Encoded; bytes: number }> {
+    const { instances, up, down } = yield* neighboursOf(dump, centre);
+    const sides = { ...(yield* side("Upstream", up, instances)), ...(yield* side("Downstream", down, instances)) };
+    const pieces = encodePieces({ ...sides, MetricsProtocol: String(centre.protocol) });
+    return { topology: new Encoded(pieces), bytes: pieces.reduce((sum, piece) => sum + piece.length, 0) };
+  }
+  const query = { kind: "serviceDump" } as const;
+  const { minIndex, wait } = decodeQueryOptions(args);
+  const { meta, rendered } = await rpc.store.readShared<"serviceDump", { topology: Encoded; bytes: number }>(
+    { key: readKey(query, options, ["rpc", centre.key]), query, options, render: (dump) => finish(renderLong(dump)), renderLong },
+    { minIndex, wait, cancel },
+  );
+  return { ...encodeQueryMeta(meta), ServiceTopology: rendered.topology };
+}
+
+/** The instances of the neighbours with their proxies, and the verdict on each neighbour. */
+function* side(prefix: string, { names, verdictOn }: Neighbours, all: readonly CheckedInstance[]): Steps<Struct> {
+  const instances: CheckedInstance[] = [];
+  yield* visitAll(all, (instance) => {
+    if (names.has(destinationOf(instance.service) ?? instance.service.service)) instances.push(instance);
+  });
+  const byName = (encodeValue: (name: string) => Encodable) =>
+    encodeList(names, { isMap: true, encodeItem: (name) => [name, encodeValue(name)] });
+  return {
+    [`${prefix}s`]: (yield* encodeList(instances, { encodeItem: encodeCheckedInstance })).list,
+    [`${prefix}Decisions`]: (yield* byName(verdictOn)).list,
+    [`${prefix}Sources`]: (yield* byName(() => "proxy-registration")).list,
+  };
+}

@@ -1,0 +1,114 @@
+/** Calls across the whole API, as a client agent of Consul 1.21 made and answered them. */
+import { assert, describe, it } from "../support/harness.ts";
+import {
+  type Exchange,
+  httpRecording,
+  Replay,
+  recordedClient,
+  recordedServer,
+  recording,
+  registerRecordedClient,
+  rpcRecording,
+} from "../support/recordings.ts";
+import { insist } from "../support/wait-limit.ts";
+
+/** The recorded requests for certificates name this trust domain. */
+const connect = { ca_config: { cluster_id: "4509dfc4-d5d7-4d58-056e-4c07d990a69b" } };
+const headers = { "X-Consul-Token": "root" };
+
+const ofBoth = {
+  "ui *: body.*.Port": "the server has a free port",
+  "ui *: body.*.Meta.grpc_tls_port": "there is no gRPC port for Envoy",
+  "ui overview*: body.Services": "Consul's overview lags behind the catalog",
+  "*: body.Roots.0.Name": "the root has the name that it has in 1.8",
+  "ca conf*: body.Config": "the CA has the settings of 1.8, and the lifetime of its root is fixed",
+  "*: body.Chain.*VirtualIPs": "there are no virtual IPs",
+  "sidecar in catalog*: body.*.ServiceTaggedAddresses": "there are no virtual IPs",
+};
+
+const ofRpc = {
+  ...ofBoth,
+  "*/ACL.Token*: body.Token*.Type": "agents of 1.8 know a management token by it",
+  "*/ACL.PolicyList: body.Policies.*.Rules": "Consul's agents ignore it",
+  "event/*: body.Index": "agents show 0 as 1",
+  "query exec/*: body.Index": "agents show 0 as 1",
+  "query exec/*: body.Shuffled": "it is for our own agents",
+  "check/Intention.Check: body.Index": "Consul's agents ignore it",
+  "check/Intention.Check: body.KnownLeader": "Consul's agents ignore it",
+  "ca conf/*: body.ClusterID": "Consul's agents do not show it",
+  "keyring/*: body.Responses": "the recorded client is no member here, and an empty key is not counted",
+};
+
+const ofHttp = {
+  ...ofBoth,
+  "*: headers.content-type": "an empty body has no type",
+  "health *: headers.x-consul-query-backend": "our agents read by blocking queries",
+  "health cached: headers": "only in Consul does a blocking query fill the cache",
+  "token expanded: body.ResolvedByAgent": "the client expands it, so that this works under servers of 1.8",
+  "token missing: status": "a 403 would not tell a missing token from the caller's own",
+  "ui services: body.*.Datacenter": "only Consul's own web UI reads it",
+  "ui services: body.*.TransparentProxy": "only Consul's own web UI reads it",
+  "ui services: body.*.Connect*": "only Consul's own web UI reads it",
+  "ui overview: headers": "ours is a blocking query",
+};
+
+describe("the recorded calls of Consul 1.21", () => {
+  it("our server answers the RPC calls of a real client as Consul did", async () => {
+    const { server, rpc } = await recordedServer({ connect });
+    await using _ = server;
+    await registerRecordedClient(server, {
+      ID: "65611215-cb7d-4ae1-d956-008a983e8883",
+      NodeMeta: { "consul-version": "1.21.4" },
+    });
+    const replay = new Replay(ofRpc);
+    await replay.rpc(rpc, [...rpcRecording("rpc/start-and-idle"), ...rpcRecording("rpc/calls")]);
+    replay.finish();
+  });
+
+  it("our client answers the HTTP requests as Consul's did", async () => {
+    await using server = (await recordedServer({ connect })).server;
+    await using client = await recordedClient(server);
+    const replay = new Replay(ofHttp);
+    const count = async (path: string) => Object.keys((await (await client.fetch(path, { headers })).json()) as object).length;
+    for (const exchange of httpRecording("http/calls")) {
+      await replay.http(client.fetch, [exchange]);
+      if (exchange.request.path !== "/v1/agent/service/register") continue;
+      const counts = () => Promise.all(["/v1/agent/services", "/v1/catalog/services?filter=Node==c"].map(count));
+      await insist(counts, ([local, synced]) => local === synced);
+    }
+    replay.finish();
+  });
+
+  it("our agents describe themselves, and their tags, as Consul's did", async () => {
+    await using server = (await recordedServer({ bootstrap: true })).server;
+    await using client = await recordedClient(server);
+    const replay = new Replay({
+      "*: body.*Tags.proconsul": "our agents know each other by it",
+      "*: body.*Tags.grpc_tls_port": "there is no gRPC port for Envoy",
+      "*: body.*Tags.*port": "the agents have free ports",
+      "*: body.*Port": "the agents have free ports",
+      "*: body.*Tags.acls": "agents of 1.8 read it also from clients",
+      "server: body.xDS": "there is no gRPC port for Envoy",
+    });
+    const get = async (agent: typeof client, path: string) => (await agent.fetch(`/v1/agent/${path}`, { headers })).json();
+    const contract = (self: unknown) => ({ ...(self as object), DebugConfig: null, Stats: null, Coord: null });
+    for (const [name, agent] of Object.entries({ server, client }))
+      replay.compare(name, contract(recording<Exchange>(`http/agent-self-${name}`).body), contract(await get(agent, "self")));
+    const lan = ((await get(server, "members")) as { Name: string }[]).sort((left, right) => left.Name.localeCompare(right.Name));
+    replay.compare("members", recording("rpc/serf-tags"), { lan, wan: await get(server, "members?wan=1") });
+    replay.finish();
+  });
+
+  it("the list of peerings needs the rule for peering, or else that for operator", async () => {
+    await using server = (await recordedServer()).server;
+    const put = async (path: string, body: object) =>
+      (await server.fetch(`/v1/acl/${path}`, { method: "PUT", headers, body: JSON.stringify(body) })).json();
+    const statuses = [];
+    for (const [at, Rules] of ['peering = "read"', 'operator = "read"', 'operator = "read" peering = "deny"', ""].entries()) {
+      await put("policy", { Name: `p${at}`, Rules });
+      const { SecretID } = (await put("token", { Policies: [{ Name: `p${at}` }] })) as { SecretID: string };
+      statuses.push((await server.fetch(`/v1/peerings?token=${SecretID}`)).status);
+    }
+    assert.deepEqual(statuses, [200, 200, 403, 403]);
+  });
+});
