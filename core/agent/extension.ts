@@ -108,14 +108,17 @@ export { checkMatchedNames } from "../catalog/query/intentions.ts";
 export type { IntentionDraft } from "../connect/intention-rules.ts";
 export * from "../connect/intentions.ts";
 export { intentionsKind } from "../connect/service-intentions.ts";
+export { intentionWriter } from "../endpoints/intention.ts";
 
 // Connect: config entries and discovery chains.
 export { type ConfigEntry, hashOf, type Permission as RequestPermission, storedName } from "../connect/config-entries.ts";
 export { type ChainOverrides, chainShape, overridesShape } from "../connect/discovery-chain.ts";
 export { decodeStruct, entryKindOf } from "../connect/entry-decode.ts";
 export { shapedJson } from "../connect/entry-json.ts";
-export { parseEntry } from "../connect/entry-rules.ts";
+export { checkedEntry, parseEntry } from "../connect/entry-rules.ts";
 export { entryKinds, entryShapes, isEntryKind, omittedKinds, requestRulesShape } from "../connect/entry-schema.ts";
+export { checkBootstrapEntries } from "../config/bootstrap-entries.ts";
+export { meshHandlers } from "../endpoints/config-entry.ts";
 export { discoveryChain } from "../endpoints/discovery-chain.ts";
 
 // Prepared queries.

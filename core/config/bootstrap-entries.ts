@@ -1,7 +1,7 @@
 /** The key `config_entries.bootstrap`. */
 import type { ConfigEntry } from "../connect/config-entries.ts";
-import { statedKind } from "../connect/entry-decode.ts";
-import { parseEntry } from "../connect/entry-rules.ts";
+import { decodeEntry, statedKind } from "../connect/entry-decode.ts";
+import { checkedEntry } from "../connect/entry-rules.ts";
 import { omittedKinds } from "../connect/entry-schema.ts";
 import { messageOf } from "../types/errors.ts";
 import type { Json } from "../types/json.ts";
@@ -16,11 +16,24 @@ export function bootstrapEntriesOf(written: unknown, warnings: string[]): readon
     const place = `config_entries.bootstrap[${at}]`;
     try {
       const kind = statedKind(entry);
-      if (!omittedKinds.includes(kind)) return [parseEntry(entry)];
+      if (!omittedKinds.includes(kind)) return [decodeEntry(entry)];
       warnings.push(`${place} is left out: the kind "${kind}" is not supported`);
       return [];
     } catch (error) {
       throw refuse(`${place}: ${messageOf(error)}`);
     }
   });
+}
+
+/**
+ * Checks the rules of each kind, which an agent without the Connect plugin does not have. Throws
+ * `config-invalid`.
+ */
+export function checkBootstrapEntries(entries: readonly ConfigEntry[]): void {
+  for (const entry of entries)
+    try {
+      checkedEntry(entry);
+    } catch (error) {
+      throw refuse(`config_entries.bootstrap: ${entry.Kind}/${entry.Name}: ${messageOf(error)}`);
+    }
 }

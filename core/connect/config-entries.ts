@@ -103,7 +103,9 @@ export function storedName(kind: EntryKind, name: string): string {
   throw rejected(`invalid name (${goQuote(name)}), only "global" is supported`);
 }
 
-/** A secondary datacenter of Consul copies an entry when this has changed. Consul's values differ. */
+/**
+ * A secondary datacenter of Consul copies an entry when this has changed. Consul's values differ.
+ */
 export function hashOf(entry: ConfigEntry): bigint {
   return BigInt(`0x${formatHash(hashString(jsonValue(entry)))}`);
 }

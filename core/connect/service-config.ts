@@ -93,7 +93,10 @@ function snakeCased(fields: JsonObject, names: string): JsonObject {
   return Object.fromEntries(set.map(([name, value]) => [name.replace(/(?<=[a-z])(?=[A-Z])/g, "_").toLowerCase(), value]));
 }
 
-/** `proxy` is the Proxy object of a registration. Upstreams that are prepared queries have no defaults. */
+/**
+ * `proxy` is the Proxy object of a registration. Upstreams that are prepared queries have no
+ * defaults.
+ */
 export function requestOf(name: string, proxy: JsonObject): ServiceConfigRequest {
   const keys = new Set(upstreamsOf(proxy).flatMap((upstream) => serviceOf(upstream) ?? []));
   return {

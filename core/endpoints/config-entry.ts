@@ -36,15 +36,20 @@ import { type Struct, structs } from "./wire/values.ts";
 import { rejected } from "../types/errors.ts";
 
 export function configEntryHandlers(served: HandlerContext): readonly NamedHandler[] {
+  return readHandlers(served, entriesOfKind);
+}
+
+/** The Connect plugin serves these. */
+export function meshHandlers(served: HandlerContext): readonly NamedHandler[] {
   const took = async (command: Command, args: Fields, call: RpcCall): Promise<boolean> => {
     const result = await write(served, command, args, call);
     return result.kind === "took" && result.effect;
   };
   return [
-    ...readHandlers(served, entriesOfKind),
     ["ConfigEntry.Apply", async (args, call) => took(decodePut(args), args, call)],
     ["ConfigEntry.Delete", async (args, call) => ({ Deleted: await took(decodeDelete(args), args, call) })],
-    // Consul's agents ask these for transparent proxies and mesh gateways, and wait for the answers.
+    // Consul's agents ask these for transparent proxies and mesh gateways, and wait for the
+    // answers.
     ...readHandlers(
       served,
       ...["IntentionUpstreams", "IntentionUpstreamsDestination", "PeeredUpstreams"].map((name) =>

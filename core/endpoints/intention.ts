@@ -105,7 +105,7 @@ const intentionCheck: ReadMethod<"intentionCheck"> = {
 
 export const intentionReadMethods = { intention, intentions, intentionMatch, intentionCheck };
 
-export function intentionHandlers(served: HandlerContext & IdAndTimeSource): readonly NamedHandler[] {
+export function intentionHandlers(served: HandlerContext): readonly NamedHandler[] {
   const check: typeof intentionCheck = {
     ...intentionCheck,
     decode: (...given) => ({ ...intentionCheck.decode(...given), defaultAction: defaultIntentionAction(served.config().acl) }),
@@ -113,8 +113,12 @@ export function intentionHandlers(served: HandlerContext & IdAndTimeSource): rea
   return [
     ...readHandlers(served, check),
     ["Intention.List", (args, call) => readHandler(served, args.flag("Legacy") ? unmigrated : intentions)(args, call)],
-    ["Intention.Apply", (args, call) => apply(served, args, call)],
   ];
+}
+
+/** The Connect plugin serves this. */
+export function intentionWriter(served: HandlerContext & IdAndTimeSource): NamedHandler {
+  return ["Intention.Apply", (args, call) => apply(served, args, call)];
 }
 
 type IntentionCommand = ConnectCommandOf<"intentionPut" | "intentionDelete" | "intentionDeleteBetween">;

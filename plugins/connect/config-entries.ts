@@ -3,6 +3,7 @@
  * `config_entries.bootstrap` that are missing. In any other it copies the primary's.
  */
 import {
+  checkedEntry,
   type ConfigEntry,
   type ConfigEntryRecord,
   entryKinds,
@@ -17,7 +18,7 @@ import {
   Replication,
   type ReplicationOptions,
 } from "../../core/agent/extension.ts";
-import type { AgentConfig, Command } from "../../core/plugin/mod.ts";
+import { type AgentConfig, type Command, messageOf } from "../../core/plugin/mod.ts";
 import { knowsLaterKinds } from "./later-kinds.ts";
 import { type CopiedList, tableCopy, type TableCopyOptions } from "./table-copy.ts";
 
@@ -37,22 +38,25 @@ export function configEntryRoutine(options: ConfigEntryRoutineOptions): LeaderRo
   return new Replication(options, "Config entry", (asking) => tableCopy(options, copied, asking));
 }
 
-/** An entry that does not fit the others is logged, because it must not keep a leader from work. */
-async function bootstrap(options: ConfigEntryRoutineOptions): Promise<void> {
-  const { currentConfig, store, raft, logger } = options;
-  async function write(kind: string, name: string, command: Command): Promise<void> {
-    const result = await raft.write(command);
-    if (result.kind === "rejected")
-      logger.log("error", "Cannot write an entry of config_entries.bootstrap. Fix it, and reload", {
-        kind,
-        name,
-        error: result.message,
-      });
-  }
-  for (const entry of foundationsFirst(currentConfig().bootstrapEntries)) {
-    const { Kind: entryKind, Name: name } = entry;
-    const { answer } = await store.read<"configEntry">({ kind: "configEntry", entryKind, name }, { consistency: "stale" });
-    if (answer === undefined) await write(entryKind, name, { kind: "configEntryPut", entry, index: 0 });
+/** A faulty entry is logged, because it must not keep a leader from work. */
+async function bootstrap({ currentConfig, store, raft, logger }: ConfigEntryRoutineOptions): Promise<void> {
+  for (const given of foundationsFirst(currentConfig().bootstrapEntries)) {
+    const { Kind: kind, Name: name } = given;
+    const complain = (error: string) =>
+      logger.log("error", "Cannot write an entry of config_entries.bootstrap. Fix it, and reload", { kind, name, error });
+    let entry: ConfigEntry;
+    try {
+      entry = checkedEntry(given);
+    } catch (error) {
+      complain(messageOf(error));
+      continue;
+    }
+    const { answer } = await store.read<"configEntry">(
+      { kind: "configEntry", entryKind: kind, name: entry.Name },
+      { consistency: "stale" },
+    );
+    const result = answer === undefined ? await raft.write({ kind: "configEntryPut", entry, index: 0 }) : undefined;
+    if (result?.kind === "rejected") complain(result.message);
   }
 }
 
@@ -80,7 +84,10 @@ function foundationsFirst(entries: readonly ConfigEntry[]): ConfigEntry[] {
   return entryKinds.flatMap((kind) => entries.filter((entry) => entry.Kind === kind));
 }
 
-/** A secondary datacenter copies the primary's intentions: as entries, or one by one from Consul 1.8. */
+/**
+ * A secondary datacenter copies the primary's intentions: as entries, or one by one from Consul
+ * 1.8.
+ */
 export function intentionRoutine(options: ReplicationOptions & TableCopyOptions): LeaderRoutine {
   return new Replication<"rows">(options, "Intention", (asking) => {
     let copy = tableCopy(options, copiedEntries([intentionsKind]), asking);

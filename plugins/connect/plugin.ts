@@ -6,16 +6,20 @@
  *   leaf-certificates.ts   an agent makes keys for its services, and renews their certificates
  *   auto-encrypt.ts        a client agent gets its own certificate
  *   config-entries.ts      the leader bootstraps and replicates config entries and intentions
+ *   later-kinds.ts         tells servers of Consul 1.8 from later ones
  *   table-copy.ts          copies a table from the primary datacenter
  *   routes/                the HTTP API
  *
- * The tables, their rules, and the RPC methods Intention.* and ConfigEntry.* belong to every
+ * The tables, and the RPC methods that read config entries and intentions, belong to every
  * server. So central service configuration works without this plugin.
  */
 import {
   admit,
   caRoots,
+  checkBootstrapEntries,
   discoveryChain,
+  intentionWriter,
+  meshHandlers,
   leaderRoutines,
   permissionsTo,
   queryPrerequisites,
@@ -50,6 +54,7 @@ export const connectPlugin: Plugin = {
   name: "connect",
   setup(context) {
     const { agent, runtime, rpc, server, client, extend } = context;
+    checkBootstrapEntries(agent.config.bootstrapEntries);
     const ca = withPermissions(agent, server === undefined ? remoteCa(rpc) : setUpServer(context, server));
     const api = { ca, leafCertificates: new LeafCertificates(agent, runtime, ca) };
     extend(connectApi, api);
@@ -85,6 +90,8 @@ function setUpServer({ agent, runtime, logger, rpc, extend }: PluginContext<unkn
   const served = { acl: rpc.acl, store: rpc.store, config: currentConfig };
   for (const read of [caRoots, discoveryChain])
     extend(rpcMethods, { name: read.method, needs: "store", handle: readHandler(served, read) });
+  for (const [name, handle] of [...meshHandlers(served), intentionWriter({ ...served, clock, crypto })])
+    extend(rpcMethods, { name, needs: "store", handle });
   for (const method of caMethods(ca)) extend(rpcMethods, method);
   return ca;
 }

@@ -6,13 +6,14 @@ import { assert, describe, it } from "../support/harness.ts";
 import { insist } from "../support/wait-limit.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, type RunningAgent, temporaryFolder } from "../support/program.ts";
+import { meshAsOf18 } from "./differential/later-mesh.ts";
 import { answer, startFederated } from "./federated.ts";
 
 const peer = findPeer("consul");
 const real = "path" in peer ? peer.path : "";
 
-const entriesAt = (agent: RunningAgent) => answer(200, agent, "GET config/");
-const contentAt = async (agent: RunningAgent) => (await entriesAt(agent)).replace(/Index": \d+/g, "");
+const entriesAt = async (agent: RunningAgent) => JSON.stringify(meshAsOf18(JSON.parse(await answer(200, agent, "GET config/"))));
+const contentAt = async (agent: RunningAgent) => (await entriesAt(agent)).replace(/Index":\d+/g, "");
 
 type Datacenters<Each> = Readonly<Record<"primary" | "secondary", Each>>;
 
@@ -81,7 +82,7 @@ describe("config entries with the real Consul", { skip: "missing" in peer && pee
 
   it("ours writes to a real primary, copies it, and reads its snapshot", () =>
     replicates({ primary: real, secondary: consulPath }, async ({ primary, secondary }) => {
-      assert.match(await answer(501, secondary, "DELETE config/ingress-gateway/in?cas=1"), /can't find method/);
+      assert.match(await answer(501, secondary, "DELETE config/ingress-gateway/in?cas=1"), /servers are Consul 1.8/);
       await forwardsWithoutLocalToken(secondary);
       await imports(primary);
     }));

@@ -5,6 +5,7 @@ import { assert, describe, it } from "../support/harness.ts";
 import { insist } from "../support/wait-limit.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, type RunningAgent, temporaryFolder } from "../support/program.ts";
+import { meshAsOf18 } from "./differential/later-mesh.ts";
 import { answer, startFederated } from "./federated.ts";
 
 const peer = findPeer("consul");
@@ -41,7 +42,7 @@ async function federated(
       SourceName: "*",
       DestinationName: "db",
       Action: "deny",
-      Meta: { a: "b" },
+      Description: "all others",
     });
     await act(primary, secondary);
   } finally {
@@ -52,25 +53,32 @@ async function federated(
 async function imports(from: RunningAgent): Promise<void> {
   const args = [`-token=${managementSecret}`, join(temporaryFolder(), "intentions.snap")];
   const ours = await startFederated(consulPath);
-  const shown = async (agent: RunningAgent) => (await listAt(agent)).replace(/(\.\d+)?Z"/g, '"');
+  const shown = async (agent: RunningAgent) => meshAsOf18(JSON.parse((await listAt(agent)).replace(/(\.\d+)?Z"/g, '"')));
   try {
     await from.consul(["snapshot", "save", ...args]);
     assert.equal((await ours.consul(["snapshot", "restore", ...args])).stderr, "");
-    assert.equal(await shown(ours), await shown(from));
+    assert.deepEqual(await shown(ours), await shown(from));
   } finally {
     await ours.stop();
   }
 }
 
 describe("intentions with the real Consul", { skip: "missing" in peer && peer.missing, concurrency: true }, () => {
-  it("a real secondary copies each change, and takes permissions for a denial", () =>
+  it("a real secondary copies each change, takes permissions for a denial, and sees no source in a peer", () =>
     federated([consulPath, real], async (primary, secondary) => {
       await answer(200, primary, `PUT ${exact}`, { Action: "allow" });
       await comesToHave(secondary, "web allow * deny");
+      await answer(200, primary, "PUT config", { Kind: "service-defaults", Name: "db", Protocol: "http" });
       await answer(200, primary, `PUT ${exact}`, withPermissions);
       const { stdout } = await primary.consul(["intention", "list", `-token=${managementSecret}`]);
-      assert.match(stdout, /^ID +Source +Action +Destination +Precedence\n\S{36} +web +1 permission +db +9\n/);
+      assert.match(stdout, /^ID +Source +Action +Destination +Precedence\n *web +1 permission +db +9\n/);
       await comesToHave(secondary, "web deny * deny");
+      const Sources = [
+        { Name: "web", Peer: "east", Action: "allow" },
+        { Name: "api", Action: "allow" },
+      ];
+      await answer(200, primary, "PUT config", { Kind: "service-intentions", Name: "db", Sources });
+      await comesToHave(secondary, "api allow");
     }));
 
   it("ours writes by names to a real primary, copies it, and reads its snapshot", () =>
@@ -82,6 +90,8 @@ describe("intentions with the real Consul", { skip: "missing" in peer && peer.mi
       await comesToHave(secondary, "web allow * deny");
       assert.match(await answer(501, secondary, `PUT ${exact}`, withPermissions), /servers are Consul 1.8/);
       assert.match(await answer(501, secondary, "DELETE config/service-intentions/db"), /servers are Consul 1.8/);
+      assert.match(await answer(200, secondary, "GET config/service-intentions/db"), /LegacyID/);
+      assert.match(await answer(200, secondary, `GET ${exact}&dc=dc1`), /"allow"/);
       await imports(primary);
       await answer(200, secondary, `DELETE ${exact}`);
       await comesToHave(secondary, "* deny");

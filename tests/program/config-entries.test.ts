@@ -28,3 +28,31 @@ describe("the guide to config entries", () => {
     }
   });
 });
+
+describe("the commands", () => {
+  it("write later kinds from HCL, and handle intentions without an ID", async () => {
+    const agent = await RunningAgent.start({ args: ["-dev"] });
+    const say = async (line: string, stdin?: string) => {
+      const { stdout, stderr } = await agent.consul(line.split(" "), stdin);
+      return stdout + stderr;
+    };
+    const intentions =
+      'kind = "service-intentions" name = "db" sources { name = "*" action = "deny" } sources { name = "api" action = "allow" }';
+    try {
+      assert.equal(
+        await say("config write -", 'kind = "mesh" tls { incoming { tls_min_version = "TLSv1_3" } }'),
+        "Config entry written: mesh/mesh\n",
+      );
+      assert.match(await say("config read -kind mesh -name mesh"), /"TLSMinVersion": "TLSv1_3"/);
+      assert.match(await say("config write -", intentions), /written/);
+      assert.equal(await say("intention create web db"), "Created: web => db (allow)\n");
+      assert.match(await say("intention create web db"), /exists already/);
+      assert.equal(await say("intention create -replace -deny web db"), "");
+      assert.match(await say("intention get web db"), /Action: +deny\n$/);
+      assert.equal(await say("intention delete api db"), "Intention deleted.\n");
+      assert.equal(await say("intention match db"), "web => db (deny)\n* => db (deny)\n");
+    } finally {
+      await agent.stop();
+    }
+  });
+});

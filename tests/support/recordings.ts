@@ -90,7 +90,9 @@ export async function registerRecordedClient(server: { readonly fetch: Fetch }, 
 const knownErrors = /ACL not found|Permission denied|can't find (?:method|service)/;
 const varyingHeaders = /^x-consul-(?:index|lastcontact|contenthash)$|^age$/;
 
-/** One run against fresh agents. It remembers which live IDs and indexes stand for recorded ones. */
+/**
+ * One run against fresh agents. It remembers which live IDs and indexes stand for recorded ones.
+ */
 export class Replay {
   readonly #intended: Readonly<Record<string, string>>;
   readonly #likeness = new Likeness();
@@ -123,12 +125,13 @@ export class Replay {
    * Sends the calls in order, each on its own connection. A call that blocked stays open meanwhile.
    * If it never got a reply, it must not have one after the last call.
    */
-  async rpc(server: Address, calls: readonly RecordedCall[]): Promise<void> {
+  async rpc(server: Address, calls: readonly RecordedCall[], beforeEach?: (call: RecordedCall) => Promise<void>): Promise<void> {
     const sockets: Socket[] = [];
     let hasEnded = false;
     const woken: Promise<void>[] = [];
     try {
       for (const call of calls) {
+        await beforeEach?.(call);
         const { MinQueryIndex: _index, MaxQueryTime: _wait, ...query } = call.request.body ?? {};
         const read = `${call.method} ${JSON.stringify(query)}`;
         const compared = send(server, this.#liveRequest(call, read), sockets).then((reply) => {

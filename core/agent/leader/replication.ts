@@ -132,7 +132,7 @@ export function changeOf(
   minIndex: LogIndex,
   asking: ReplicationReadOptions,
 ): Promise<unknown> {
-  const request = { key: `replication ${query.kind}`, query, options: asking, render: () => ({}) };
+  const request = { key: `replication ${JSON.stringify(query)}`, query, options: asking, render: () => ({}) };
   return primary.readShared<QueryKind, object>(request, { minIndex, wait: waitMax, cancel: asking.cancel });
 }
 

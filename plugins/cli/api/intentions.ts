@@ -1,6 +1,8 @@
-/** Intentions by ID, which every version of Consul understands. */
-import { type Ends, type IntentionEnd, parseEnd, readEnds, sameEnds } from "../../../core/connect/intentions.ts";
+/** Intentions by ID, which every version of Consul understands, and by names if they have none. */
+import { type Ends, type IntentionEnd, parseEnd, readEnds, sameEnd, sameEnds } from "../../../core/connect/intentions.ts";
 import { goQuote } from "../../../core/go/text.ts";
+import type { QueryParameters } from "../../../core/go/url.ts";
+import type { Bytes } from "../../../core/types/bytes.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { CommandError, orFail } from "../command.ts";
 import type { Api } from "./api.ts";
@@ -33,22 +35,41 @@ export async function findIntention(api: Api, ends: Ends): Promise<ApiIntention 
   return intentionsFrom(await api.getJson(intentionsPath)).find((intention) => sameEnds(intention, ends));
 }
 
-/** The path of the intention that the arguments name: an ID, or a source and a destination. */
-export async function pathFromArguments(api: Api, args: readonly string[]): Promise<string> {
-  if (args.length === 1) return `${intentionsPath}/${args[0]}`;
+type Address = readonly [path: string, query: QueryParameters];
+
+export function addressOf({ id, source, destination }: Ends & { readonly id: string }): Address {
+  if (id !== "") return [`${intentionsPath}/${id}`, {}];
+  return [`${intentionsPath}/exact`, { source: endText(source), destination: endText(destination) }];
+}
+
+/**
+ * Where other intentions of the destination have no ID, Consul refuses to create one with an ID.
+ */
+export async function createIntention(api: Api, ends: Ends, body: Bytes): Promise<void> {
+  const all = intentionsFrom(await api.getJson(intentionsPath));
+  const isByNames = all.some(({ id, destination }) => id === "" && sameEnd(destination, ends.destination));
+  if (!isByNames) return void (await api.post(intentionsPath, {}, body));
+  if (all.some((other) => sameEnds(other, ends))) throw new CommandError("it exists already. Use -replace");
+  await api.put(...addressOf({ ...ends, id: "" }), body);
+}
+
+/** The address of the intention that the arguments name: an ID, or a source and a destination. */
+export async function addressFromArguments(api: Api, args: readonly string[]): Promise<Address> {
+  if (args.length === 1) return [`${intentionsPath}/${args[0]}`, {}];
   if (args.length !== 2) throw new CommandError("Error: command requires exactly 1 or 2 arguments");
   const [source, destination] = args.map(parseEnd);
   const found = source && destination && (await orFail("Error", findIntention(api, { source, destination })));
   if (found === undefined) throw new CommandError(`Error: Intention ${withEnds(args)} not found.`);
-  return `${intentionsPath}/${found.id}`;
+  return addressOf(found);
 }
 
 export function withEnds([source = "", destination = ""]: readonly string[]): string {
   return `with source ${goQuote(source)} and destination ${goQuote(destination)}`;
 }
 
-export function endText({ namespace, name }: IntentionEnd): string {
-  return namespace === "default" ? name : `${namespace}/${name}`;
+export function endText({ namespace, name, remote }: IntentionEnd): string {
+  const local = namespace === "default" ? name : `${namespace}/${name}`;
+  return remote?.Peer ? `peer:${remote.Peer}/${local}` : local;
 }
 
 /** "web => db (allow)" */

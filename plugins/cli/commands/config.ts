@@ -1,5 +1,5 @@
 /** `consul config`: writes, reads, lists and deletes config entries. */
-import { decodeEntry, statedKind } from "../../../core/connect/entry-decode.ts";
+import { decodeEntry } from "../../../core/connect/entry-decode.ts";
 import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
 import type { QueryParameters } from "../../../core/go/url.ts";
 import { parseHcl } from "../../../core/hcl/hcl.ts";
@@ -74,7 +74,7 @@ const list = defineCommand({
     const api = await openApi(call);
     const listed = api.getJson(`/v1/config/${kind}`, filter === "" ? {} : { filter });
     const entries = await orFail(`Error listing config entries for kind "${kind}"`, listed);
-    for (const entry of Array.isArray(entries) ? entries : []) say(call.context, String(entry["Name"]));
+    for (const entry of Array.isArray(entries) ? entries : []) say(call.context, String(entry["Name"] ?? kind));
     return 0;
   },
 });
@@ -108,20 +108,22 @@ export const commands = { write, read, list, delete: remove };
 /** `path` is "KIND/NAME". */
 async function readEntry(context: CliContext, file: string): Promise<{ readonly entry: JsonObject; readonly path: string }> {
   const source = readDataArgument(context, file === "-" ? file : `@${file}`, "Failed to load data:");
-  const entry = await orFail("Failed to decode config entry input", source.then(text).then(decoded));
-  return { entry, path: `${statedKind(entry)}/${entry["Name"] ?? entry["name"] ?? ""}` };
+  const entry = await orFail(
+    "Failed to decode config entry input",
+    source.then((bytes) => decodeEntry(parseHcl(text(bytes)))),
+  );
+  return { entry, path: `${entry.Kind}/${entry.Name}` };
 }
 
-/** Only the agent decodes intentions, because they are no stored kind. */
-function decoded(source: string): JsonObject {
-  const written = parseHcl(source);
-  return statedKind(written) === "service-intentions" ? written : decodeEntry(written);
-}
-
-/** Consul's command leaves out the empty fields that its API shows, but for `Listeners`. */
+/**
+ * Consul's command leaves out the hash and the empty fields that its API shows, but for
+ * `Listeners`.
+ */
 function withoutBlanks(entry: ExactJson): ExactJson {
   if (!isObject(entry)) return entry;
-  return Object.fromEntries(Object.entries(entry).filter(([key, value]) => key === "Listeners" || (value ?? "") !== ""));
+  return Object.fromEntries(
+    Object.entries(entry).filter(([key, value]) => key === "Listeners" || (key !== "Hash" && (value ?? "") !== "")),
+  );
 }
 
 function conditionOf({ cas, "modify-index": index }: FlagValues<typeof casFlags>): QueryParameters {

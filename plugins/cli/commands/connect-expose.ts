@@ -5,7 +5,7 @@ import { jsonInOrder } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { type Api, ApiError, openOperatorApi, readBody } from "../api/api.ts";
-import { findIntention, intentionsPath } from "../api/intentions.ts";
+import { addressOf, createIntention, findIntention } from "../api/intentions.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, say } from "../command.ts";
 import { textFlag } from "../flags.ts";
@@ -95,7 +95,7 @@ async function allow(api: Api, ends: Ends): Promise<boolean> {
   const known = await orFail("Error looking up existing intention", findIntention(api, ends));
   if (known?.action === "allow") return false;
   const body = utf8(jsonInOrder({ ...endFields(ends), SourceType: "consul", Action: "allow" }));
-  if (known === undefined) await orFail("Error creating intention", api.post(intentionsPath, {}, body));
-  else await orFail("Error updating intention", api.put(`${intentionsPath}/${known.id}`, {}, body));
+  if (known === undefined) await orFail("Error creating intention", createIntention(api, ends, body));
+  else await orFail("Error updating intention", api.put(...addressOf(known), body));
   return true;
 }

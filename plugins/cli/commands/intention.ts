@@ -4,13 +4,15 @@ import { isObject } from "../../../core/types/json.ts";
 import { openApi } from "../api/api.ts";
 import {
   type ApiIntention,
+  addressFromArguments,
+  addressOf,
+  createIntention,
   endText,
   findIntention,
   intentionFrom,
   intentionLine,
   intentionsFrom,
   intentionsPath,
-  pathFromArguments,
   withEnds,
 } from "../api/intentions.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
@@ -86,9 +88,9 @@ async function run(call: CreateCall): Promise<number> {
     const [line, ends] = [intentionLine(intention), withEnds([intention.source, intention.destination].map(endText))];
     const old =
       flags.replace && (await orFail(`Error looking up intention for replacement ${ends}`, findIntention(api, intention)));
-    if (old) await orFail(`Error replacing intention ${ends}`, api.put(`${intentionsPath}/${old.id}`, {}, body));
+    if (old) await orFail(`Error replacing intention ${ends}`, api.put(...addressOf(old), body));
     else {
-      await orFail(`Error creating intention ${goQuote(line)}`, api.post(intentionsPath, {}, body));
+      await orFail(`Error creating intention ${goQuote(line)}`, createIntention(api, intention, body));
       say(context, `Created: ${line}`);
     }
   }
@@ -123,7 +125,7 @@ const remove = defineCommand({
   async run(call) {
     const api = await openApi(call);
     // Consul says "reading" here, too.
-    await orFail("Error reading the intention", api.delete(await pathFromArguments(api, call.args)));
+    await orFail("Error reading the intention", api.delete(...(await addressFromArguments(api, call.args))));
     say(call.context, "Intention deleted.");
     return 0;
   },
@@ -136,17 +138,17 @@ const get = defineCommand({
   flags: clientAndServerFlags,
   async run(call) {
     const api = await openApi(call);
-    const found = await orFail("Error reading the intention", api.getJson(await pathFromArguments(api, call.args)));
+    const found = await orFail("Error reading the intention", api.getJson(...(await addressFromArguments(api, call.args))));
     const { source, destination, action, id, fields } = intentionFrom(found);
     const { Description, Meta, CreatedAt } = fields;
     const rows = [
       ["Source:", endText(source)],
       ["Destination:", endText(destination)],
       ["Action:", action],
-      ["ID:", id],
+      ...(id ? [["ID:", id]] : []),
       ...(Description ? [["Description:", String(Description)]] : []),
       ...Object.entries(fieldsOf(Meta)).map(([key, value]) => [`Meta[${key}]:`, String(value)]),
-      ["Created At:", rfc850(Date.parse(String(CreatedAt)), call.context.clock.zone ?? utc)],
+      ...(CreatedAt ? [["Created At:", rfc850(Date.parse(String(CreatedAt)), call.context.clock.zone ?? utc)]] : []),
     ];
     say(call.context, table(rows));
     return 0;

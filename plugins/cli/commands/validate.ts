@@ -1,4 +1,5 @@
 /** `consul validate`: checks configuration files as an agent would, without starting one. */
+import { checkBootstrapEntries } from "../../../core/config/bootstrap-entries.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { CommandError, complain, defineCommand, orFail, say } from "../command.ts";
 import { switchFlag, textFlag } from "../flags.ts";
@@ -28,7 +29,10 @@ Plugins and their blocks are checked only with -load-plugins, because that runs 
     if (!["", "hcl", "json"].includes(format)) throw new CommandError("-config-format must be either 'hcl' or 'json");
     const { warnings, plugins } = await orFail(
       "Config validation failed",
-      loadConfig({ ...emptySources, files: args, format, validateOnly: true }, context.host),
+      loadConfig({ ...emptySources, files: args, format, validateOnly: true }, context.host).then((config) => {
+        checkBootstrapEntries(config.bootstrapEntries);
+        return config;
+      }),
     );
     if (flags["load-plugins"] && plugins.length > 0 && context.checkPlugins !== undefined)
       await orFail("Config validation failed", context.checkPlugins(plugins));

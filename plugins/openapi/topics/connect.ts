@@ -284,7 +284,7 @@ export const configTopic: Topic = {
     },
     "GET /v1/config/{kind}/{name}": {
       summary: "Read a config entry",
-      acl: "`service:read` for the name, `intention:read` for `service-intentions`, and none for `proxy-defaults` and `mesh`. A `jwt-provider` needs `mesh:read`, or `service:write` for any service.",
+      acl: "`service:read` for the name, `intention:read` for `service-intentions`, and none for `proxy-defaults` and `mesh`. A `jwt-provider` needs `service:write` for any service, or `mesh:read`, which `operator:read` gives without a rule for `mesh`.",
       uses: [blocking],
       answers: { 200: json(entry, "The entry."), 404: "There is no such entry." },
     },

@@ -56,7 +56,7 @@ describe("config entries at a client agent", () => {
 describe("config_entries.bootstrap", () => {
   it("keeps an agent from starting with an entry that breaks a rule", async () => {
     const config = { config_entries: { bootstrap: [{ kind: "service-splitter", name: "web" }] } };
-    await assert.rejects(createAgent({ config }), /config_entries.bootstrap\[0\]: no splits configured/);
+    await assert.rejects(createAgent({ config }), /config_entries.bootstrap: service-splitter\/web: no splits configured/);
   });
 
   it("replaces nothing after a reload, and only logs an entry that does not fit the others", async () => {

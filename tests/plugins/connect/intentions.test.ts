@@ -153,7 +153,7 @@ describe("service-intentions in config_entries.bootstrap", () => {
   };
 
   it("are checked at the start, and written by the leader", async () => {
-    await assert.rejects(start("denied"), /bootstrap\[0\]: Sources\[0\]/);
+    await assert.rejects(start("denied"), /bootstrap: service-intentions\/\*: Sources\[0\]/);
     const agent = await start("deny");
     const check = async () => (await agent.fetch("/v1/connect/intentions/check?source=a&destination=b")).text();
     await insist(check, (answer) => answer.includes("false")).finally(() => agent.stop());

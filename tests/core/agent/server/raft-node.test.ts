@@ -8,6 +8,7 @@ import { noMetrics, type Runtime } from "../../../../core/ports/mod.ts";
 import type { RaftMessage } from "../../../../core/raft/messages.ts";
 import { decodeMessage, encodeMessage } from "../../../../core/raft/wire.ts";
 import { dataFormat } from "../../../../core/version.ts";
+import { putDefaults, putIntention } from "../../../support/routing-records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { silent } from "../../../support/raft-driver.ts";
 import { constantRandom, VirtualClock } from "../../../support/virtual-clock.ts";
@@ -63,6 +64,10 @@ describe("a server of a group", () => {
     await assert.rejects(group.write(later), { code: "no-leader" });
     const latest = { kind: "kvHistorySet", prefix: "", isEnabled: true } as const;
     assert.equal((await group.write(latest)).kind, "rejected");
+    formats.set("b", 3);
+    for (const command of [putDefaults("web"), putIntention("", "web => db")])
+      assert.equal((await group.write(command)).kind, "rejected");
+    await assert.rejects(group.write(putIntention("i", "web => db")), { code: "no-leader" });
     formats.set("b", dataFormat);
     await assert.rejects(group.write(latest), { code: "no-leader" });
     await group.stop();

@@ -1,0 +1,183 @@
+/** Real agents get from our servers what they need for Envoy, and for a secondary datacenter. */
+import { Buffer } from "node:buffer";
+import { decode, decodeAll, encode } from "../../core/codec/msgpack.ts";
+import { Fields } from "../../core/codec/fields.ts";
+import { configEntries } from "../../core/endpoints/config-entry.ts";
+import { Unpacker } from "../../core/rpc/packed.ts";
+import type { Address } from "../../core/ports/net.ts";
+import { finish } from "../../core/types/steps.ts";
+import type { Query, QueryOf } from "../../core/catalog/model/queries.ts";
+import { configEntryRoutine, intentionRoutine } from "../../plugins/connect/config-entries.ts";
+import { Rig } from "../core/agent/acl/rig.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import {
+  type Exchange,
+  httpRecording,
+  type RecordedCall,
+  recordedClient,
+  recordedServer,
+  Replay,
+  rpcRecording,
+} from "../support/recordings.ts";
+import { insist } from "../support/wait-limit.ts";
+import { settle } from "../support/virtual-clock.ts";
+
+const ofMesh = /^(?:ConfigEntry|Intention|DiscoveryChain)\.|^Internal\.\w+Upstreams/;
+
+const callsIn = (name: string) => rpcRecording(`rpc/${name}`).filter(({ method }) => ofMesh.test(method));
+
+/**
+ * Before each call, makes the HTTP requests that the server had got by then, up to its own step.
+ */
+async function replayCalls(calls: readonly RecordedCall[], steps: readonly Exchange[], replay: Replay): Promise<void> {
+  const { server, rpc } = await recordedServer();
+  await using _ = server;
+  const isAtServer = ({ name = "" }: Exchange) => /^(?:at the server|primary)/.test(name);
+  let done = 0;
+  await replay.rpc(rpc, calls, async ({ during }) => {
+    const at = steps.findIndex(({ name }) => name === during);
+    const due = steps.slice(done, at < 0 ? steps.findIndex((step) => !isAtServer(step)) : at + 1);
+    done += due.length;
+    await replay.http(server.fetch, due.filter(isAtServer));
+  });
+  replay.finish();
+}
+
+/** The steps about config entries and intentions. */
+const secondarySteps = httpRecording("http/secondary").filter(({ request }) => request.path.startsWith("/v1/con"));
+
+describe("a sidecar", () => {
+  it("at a real client gets its defaults, intentions and chains from our server", () =>
+    replayCalls(
+      callsIn("sidecar"),
+      httpRecording("http/sidecar"),
+      new Replay({
+        "*/DiscoveryChain.Get: body.Chain.AutoVirtualIPs": "we assign no virtual IPs",
+        "*/Internal.IntentionUpstreams: body.Services": "a transparent proxy would need virtual IPs",
+      }),
+    ));
+
+  it("at our client gets the same defaults", async () => {
+    const { server } = await recordedServer();
+    await using _ = server;
+    await using client = await recordedClient(server, { enable_central_service_config: true });
+    const replay = new Replay({
+      "register *sidecar: headers.content-type": "an empty body has no type",
+      ...Object.fromEntries(
+        ["ID", "Address", "Datacenter", "TaggedAddresses", "NodeMeta"].map((field) => [
+          `merged by the server: body.0.${field}`,
+          "Consul loses the node when it merges",
+        ]),
+      ),
+      "*: body.0.ServiceTaggedAddresses": "we assign no virtual IPs",
+      "topology web: body.Downstreams": "our topology has only the upstreams that proxies state",
+      "topology db: body.Upstreams": "the same",
+    });
+    for (const step of httpRecording("http/sidecar")) {
+      const { path } = step.request;
+      // The catalog gets a registration a moment later.
+      if (path.startsWith("/v1/catalog/service/"))
+        await insist(
+          async () => (await server.fetch(path, { headers: { "X-Consul-Token": "root" } })).text(),
+          (text) => text.includes("protocol"),
+        );
+      await replay.http((step.name?.startsWith("at the server") ? server : client).fetch, [step]);
+    }
+    replay.finish();
+  });
+});
+
+describe("a secondary datacenter", () => {
+  it("of Consul gets config entries and intentions from our primary", () => {
+    // A list that blocked is asked after the write that woke it, so that it shows no later write.
+    const calls = callsIn("secondary-to-primary").map(({ answered_during, ...call }) => ({
+      ...call,
+      during: answered_during ?? call.during,
+    }));
+    const placeOf = ({ during, method }: RecordedCall) =>
+      2 * secondarySteps.findIndex(({ name }) => name === during) + Number(method === "ConfigEntry.ListAll");
+    return replayCalls(
+      calls.sort((left, right) => placeOf(left) - placeOf(right)),
+      secondarySteps,
+      new Replay(),
+    );
+  });
+
+  it("of ours shows the primary's intentions, and passes writes on", async () => {
+    const { server: primary } = await recordedServer({ node_name: "p" });
+    await using _ = primary;
+    const wan = primary.api.addresses("serf_wan")[0] as Address;
+    const { server: secondary } = await recordedServer({
+      node_name: "o",
+      datacenter: "dc2",
+      primary_datacenter: "dc1",
+      retry_join_wan: [`${wan.host}:${wan.port}`],
+      acl: {
+        enabled: true,
+        default_policy: "deny",
+        enable_token_replication: true,
+        tokens: { agent: "root", replication: "root" },
+      },
+    });
+    await using __ = secondary;
+    const replay = new Replay();
+    const listed = async ({ fetch }: typeof primary) =>
+      (await (await fetch("/v1/connect/intentions", { headers: { "X-Consul-Token": "root" } })).text()).replace(
+        /Index":\d+/g,
+        "",
+      );
+    for (const step of secondarySteps) {
+      const isAtPrimary = step.name?.startsWith("primary");
+      const wanted = await listed(primary);
+      if (!isAtPrimary)
+        await insist(
+          () => listed(secondary),
+          (got) => got === wanted,
+        );
+      await replay.http((isAtPrimary ? primary : secondary).fetch, [step]);
+    }
+    replay.finish();
+  });
+
+  it("of ours copies the lists of a real primary, and names a kind that it leaves out once", async () => {
+    const call = rpcRecording("rpc/secondary-to-primary").find(({ method }) => method === "ConfigEntry.ListAll");
+    const [count, ...others] = decodeAll(decodeAll(Buffer.from(call?.reply?.hex ?? "", "hex"))[1] as Uint8Array<ArrayBuffer>);
+    const reply = Buffer.concat(
+      [Number(count) + 1, "exported-services", { Name: "default" }, ...others].map((value) => encode(value)),
+    );
+    const rig = new Rig();
+    const logged: unknown[] = [];
+    let rounds = 0;
+    const primary = {
+      async read(query: Query) {
+        if (query.kind !== "configEntries") return { answer: undefined };
+        const fields = finish(configEntries.unpack?.(new Unpacker(reply), query) as never);
+        rounds++;
+        return { answer: configEntries.decodeAnswer(new Fields(decode(encode(fields as never))), query), meta: { index: 1 } };
+      },
+      readShared: async () => {},
+    };
+    const options = {
+      clock: rig.clock,
+      config: { datacenter: "dc2", acl: { primaryDatacenter: "dc1" } },
+      tokens: { get: () => "" },
+      store: rig.store,
+      raft: rig.store,
+      datacenters: { store: () => primary },
+      logger: { log: (_level: string, _message: string, fields: object) => logged.push(fields) },
+    } as never;
+    const routines = [configEntryRoutine(options), intentionRoutine(options)];
+    for (const routine of routines) routine.start?.();
+    await settle();
+    const { lastIndex } = rig.catalog;
+    await rig.clock.advance(2000);
+    for (const routine of routines) routine.stop?.();
+    assert.ok(rounds > 2);
+    assert.equal(rig.catalog.lastIndex, lastIndex, "a later round writes nothing");
+    assert.deepEqual(logged, [{ kind: "exported-services" }]);
+    const query: QueryOf<"configEntries"> = { kind: "configEntries", entryKinds: ["mesh", "service-defaults"] };
+    assert.equal(rig.catalog.evaluate<"configEntries">(query).answer.length, 2);
+    const rules = rig.catalog.evaluate({ kind: "intentions" }).answer.map(({ source, action }) => `${source.name} ${action}`);
+    assert.deepEqual(rules, ["api allow", "intruder deny", "l7 deny"]);
+  });
+});
