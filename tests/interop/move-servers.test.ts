@@ -163,7 +163,7 @@ describe("the servers of a Consul cluster under load", { skip }, () => {
   it("are examined by `consul migrate check`", async () => {
     const { code, stdout } = await client.consul(["migrate", "check"]);
     assert.match(stdout, /servers of Consul 1\.8\.7 in dc1: 3\n/);
-    assert.match(stdout, /Will move:\n {2}5 nodes\n[\s\S]* {2}2 keys\n {2}2 sessions\n/);
+    assert.match(stdout, /Will move:\n {2}nodes: 5\n[\s\S]* {2}keys: 2\n {2}sessions: 2\n/);
     assert.match(stdout, /Will not move:\n {2}nothing\n\nDepends on Envoy:\n {2}nothing\n\nEverything moves\.\n$/);
     assert.equal(code, 0);
   });

@@ -17,7 +17,7 @@ const tableNames: Readonly<Record<string, string>> = {
   bindingRules: "binding rules",
   configEntries: "config entries",
   intentions: "intentions",
-  ca: "certificate authority, with its key",
+  ca: "certificate authorities, with their keys",
 };
 /** How many names a line of the report lists. */
 const namesShownMax = 5;
@@ -55,10 +55,10 @@ export function report(findings: Findings): { readonly lines: readonly string[];
   const { inventory, leftBehind, refusal } = findings;
   const moving = Object.entries(tableNames).flatMap(([table, name]) => {
     const count = inventory.counts.get(table);
-    return count === undefined || refusal !== undefined ? [] : [`${count} ${name}`];
+    return count === undefined || refusal !== undefined ? [] : [`${name}: ${count}`];
   });
   const unsupported = unsupportedFeatures(findings);
-  const staying = [...(refusal === undefined ? [] : [refusal]), ...[...leftBehind].map(([name, count]) => `${name} (${count})`)];
+  const staying = [...(refusal === undefined ? [] : [refusal]), ...[...leftBehind].map(([name, count]) => `${name}: ${count}`)];
   const envoy = [...inventory.proxyNodes].map(([kind, nodes]) => `${kind} on ${someOf([...nodes])}`);
   const verdict =
     refusal !== undefined
