@@ -20,7 +20,7 @@ import { type ReadSnapshot, type RestoringRow, SnapshotReader } from "./snapshot
 import type { Tables } from "../tables/tables.ts";
 
 /** The maximum size in bytes of a snapshot that can be restored. */
-export const restoreBytesMax = 1024 * 1024 * 1024;
+const restoreBytesMax = 1024 * 1024 * 1024;
 /** The maximum number of bytes in one `restoreChunk`. */
 export const restoreChunkBytesMax = 256 * 1024;
 const idLengthMax = 128;
