@@ -15,7 +15,7 @@ import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, RunningAgent, root, temporaryFolder } from "../support/program.ts";
-import { meshAnswerAsOf18 } from "./differential/later-mesh.ts";
+import { meshAnswerAsOf18, meshSteps } from "./differential/later-mesh.ts";
 import { Likeness, type Party } from "./differential/likeness.ts";
 import { Side, secondSync } from "./differential/side.ts";
 import { readSteps, type Step } from "./differential/steps.ts";
@@ -101,7 +101,8 @@ function flawOf(step: Step, { isPool, likeness }: Comparison, [theirs, ours]: re
   // In a pool, a deliberate difference shows only on the side that causes it.
   if (isPool && (step.alone ?? step.differs) !== undefined) return undefined;
   // Our client refuses some requests itself that a real one passes on.
-  const plain = (answer: string) => meshAnswerAsOf18(isPool ? answer.replaceAll("rpc error making call: ", "") : answer);
+  const asOf18 = meshSteps.test(step.text) ? meshAnswerAsOf18 : String;
+  const plain = (answer: string) => asOf18(isPool ? answer.replaceAll("rpc error making call: ", "") : answer);
   return likeness.flaw(step, plain(theirs), plain(ours));
 }
 

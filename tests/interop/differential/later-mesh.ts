@@ -3,6 +3,9 @@
  * checks these parts. Comparisons with 1.8.7 take them out of the answers of both sides.
  */
 
+/** The requests and commands that this is about. */
+export const meshSteps = /\bconfig\b|intention|discovery-chain|gateway-services|^finish (?:w|chain)$/;
+
 const added = /^(?:Partition|TransparentProxy|AccessLogs|AutoVirtualIPs|ManualVirtualIPs|AutoHostRewrite|ServiceMeta)$/;
 const emptyIn18 = /^(?:Description|DefaultAddr|DefaultPort|Meta|ParsedFromCheck)$/;
 
