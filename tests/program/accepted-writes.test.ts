@@ -99,7 +99,7 @@ const writes: Readonly<Record<string, (name: string) => Write>> = {
     const Permissions = [{ Action: "allow", HTTP: { PathExact: "/", Methods: ["GET"] } }];
     const Intention = { SourceName: "a", DestinationName: Name, Permissions };
     const entry = { Kind: "service-intentions", Name, Sources: [{ Name: "a", Permissions }] };
-    return inBoth("PUT config", entry, "Intention.Upsert", { Intention });
+    return inBoth("PUT config", entry, "Intention.Apply", { Op: "upsert", Intention });
   },
   "auth method": (Name) =>
     aclWrite("auth-method", "AuthMethod", "AuthMethod", { ...authMethod(Name), MaxTokenTTL: 60e9, TokenLocality: "" }),
