@@ -88,7 +88,7 @@ describe("a prepared query at a client agent", () => {
   });
 
   it("answers for all other names if it is the template without a name", async () => {
-    const Failover = { NearestN: 0, Datacenters: null, Targets: [{ Datacenter: "dc2" }] };
+    const Failover = { NearestN: 0, Datacenters: null, Targets: [{ Peer: "", Datacenter: "dc2" }] };
     const { ID } = await create({ Template, Service: { Service: `\${name.full}`, Failover } });
     assert.equal(await nodes("web/execute?near=a"), "acdb");
     assert.deepEqual((await ask("GET query/plainer/explain")).Query.Service.Failover, Failover);

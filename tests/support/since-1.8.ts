@@ -12,10 +12,10 @@ const changedFields: Readonly<Record<string, string>> = {
   "consul-version|PrimaryDatacenter|BuildDate": '"[^"]*"',
   read_replica: '"false"',
   ft_si: '"1"',
-  "Mode|PeerName|ServiceSocketPath|Interval|Timeout": '""',
+  "Mode|Peer|SamenessGroup|PeerName|ServiceSocketPath|Interval|Timeout": '""',
   "ExposedPort|Port|LocalBindPort|Backend|api-gateway": "0",
   "NotModified|ResultsFilteredByACLs": "false",
-  "ServiceLocality|Config": "null",
+  "ServiceLocality|Config|Targets": "null",
 };
 
 /** A line break may be written as `\n`. */

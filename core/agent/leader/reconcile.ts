@@ -75,14 +75,14 @@ export class Reconciliation {
     this.#memberTime = metrics.sample("leader.reconcileMember");
   }
 
-  /** Begins the work, because this server leads. */
+  /** Begins the work, because this server leads, or because a restore has brought other nodes. */
   start(): void {
+    this.#unknown = new Set();
     this.#leading = true;
   }
 
   stop(): void {
     this.#leading = false;
-    this.#unknown = new Set();
     for (const { timer } of this.#postponed.values()) timer.cancel();
     this.#postponed.clear();
     this.#timer?.cancel();

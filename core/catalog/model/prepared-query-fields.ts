@@ -18,11 +18,17 @@ export function queryFields(query: PreparedQuery & Partial<Indexed>): JsonObject
     Session: query.session,
     Token: query.token,
     Template: { Type: type, Regexp: regexp, RemoveEmptyTags: removesEmptyTags },
-    Service: query.service,
+    Service: serviceFields(query.service),
     DNS: { TTL: query.dnsTtl },
     CreateIndex: query.createIndex ?? 0,
     ModifyIndex: query.modifyIndex ?? 0,
   };
+}
+
+/** Consul always shows its fields for peers and sameness groups. Here they are always empty. */
+function serviceFields({ Service, Failover, Connect, ...criteria }: ServiceQuery): JsonObject {
+  const Targets = Failover.Targets?.map((target) => ({ Peer: "", ...target })) ?? null;
+  return { Service, SamenessGroup: "", Failover: { ...Failover, Targets }, ...criteria, Connect, Peer: "" };
 }
 
 /** A field of another type counts as absent. */

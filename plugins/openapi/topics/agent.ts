@@ -48,7 +48,10 @@ const member = named(
 );
 
 const self = object({
-  Config: object({ ...each("Datacenter PrimaryDatacenter? NodeName NodeID Revision Version BuildDate?", string), Server: boolean }),
+  Config: object({
+    ...each("Datacenter PrimaryDatacenter? NodeName NodeID Revision Version BuildDate?", string),
+    Server: boolean,
+  }),
   DebugConfig: [freeForm, "The configuration in effect, without secrets."],
   Coord: orNull(coordinate),
   Member: member,

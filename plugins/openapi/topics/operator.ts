@@ -13,7 +13,9 @@ import {
   query,
   reading,
   stale,
-  type Topic, effective} from "../operation.ts";
+  type Topic,
+  effective,
+} from "../operation.ts";
 import { readMeta } from "../records.ts";
 import {
   boolean,

@@ -29,7 +29,12 @@ const prepared = named(
     Template: object({ ...each("Type Regexp", string), RemoveEmptyTags: boolean }),
     Service: object({
       Service: string,
-      Failover: object({ NearestN: integer, Datacenters: orNull(strings), "Targets?": list(object({ Datacenter: string })) }),
+      Failover: object({
+        NearestN: integer,
+        Datacenters: orNull(strings),
+        Targets: orNull(list(object({ Peer: string, Datacenter: string }))),
+      }),
+      ...each("SamenessGroup Peer", string),
       ...each("OnlyPassing Connect", boolean),
       Near: string,
       ...each("IgnoreCheckIDs Tags", orNull(strings)),

@@ -1,0 +1,79 @@
+/** Snapshots of Consul 1.21 and 1.8.7 restore, and then give the answers that Consul 1.21 gave. */
+import { readFileSync } from "node:fs";
+import { assert, describe, it } from "../support/harness.ts";
+import { type Exchange, httpRecording, Replay, recordingPath } from "../support/recordings.ts";
+import { createAgent } from "../support/embedded.ts";
+
+const headers = { "X-Consul-Token": "root" };
+
+/** For each snapshot, what its refusal names. It is then restored in part. */
+const leftBehind: Readonly<Record<string, RegExp | undefined>> = {
+  "1.21-plain": undefined,
+  "1.21-usual": undefined,
+  "1.21-rich": undefined,
+  "1.8.7-rich": undefined,
+  "1.21-mesh": /keep: config entries of the kind exported-services \(1\), peerings \(1\), secrets of peerings \(1\)\./,
+  "1.21-all-kinds": /kind api-gateway .* kind http-route .* kind tcp-route /,
+};
+
+const patchedBuild = {
+  "GET /v1/query: body.*.IncludeAll": "only the recorded build has it",
+  "GET /v1/query: body.*.SkipLocalDatacenter": "only the recorded build has it",
+};
+const noTransparentProxies = {
+  "GET /v1/discovery-chain/shop: body.Chain.*VirtualIPs": "virtual IPs are left out",
+  "GET /v1/catalog/gateway-services/out: body.1.ServiceKind": "only transparent proxies reach a destination",
+};
+const leftOutKinds = (...kinds: string[]) =>
+  Object.fromEntries(kinds.map((kind) => [`GET /v1/config/${kind}`, "it is left out"]));
+
+const differences: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  "1.21-usual": patchedBuild,
+  "1.21-rich": { ...patchedBuild, ...noTransparentProxies },
+  "1.8.7-rich": {
+    ...patchedBuild,
+    "GET /v1/connect/ca/roots: body.Roots.0.Name": "Consul 1.21 renames the root, and we keep its name",
+    "GET /v1/config/service-intentions: body.0.Sources": "sources of equal precedence stay in the order of their creation",
+  },
+  "1.21-mesh": { ...patchedBuild, ...leftOutKinds("exported-services"), "GET /v1/peerings": "peering is left out" },
+  "1.21-all-kinds": {
+    ...patchedBuild,
+    ...noTransparentProxies,
+    ...leftOutKinds(
+      "exported-services",
+      "inline-certificate",
+      "file-system-certificate",
+      "api-gateway",
+      "http-route",
+      "tcp-route",
+    ),
+  },
+};
+
+/** The leader replaces the recorded server's node by its own, at a time of its own. */
+function withoutServers(exchanges: readonly Exchange[]): readonly Exchange[] {
+  return exchanges.filter(({ request }) => !/^\/v1\/(?:snapshot|catalog\/nodes|health\/service\/consul)$/.test(request.path));
+}
+
+describe("a recorded snapshot", () => {
+  for (const [name, refusal] of Object.entries(leftBehind)) {
+    it(`${name} is restored, and again after Proconsul has saved it`, async () => {
+      const path = recordingPath(`snapshots/${name}.snap`);
+      const acl = { enabled: true, default_policy: "deny", tokens: { initial_management: "root", agent: "root" } };
+      await using server = await createAgent({
+        config: { node_name: "restored", acl, restore: path, restore_partial: refusal !== undefined },
+      });
+      const restore = (body: BodyInit) => server.fetch("/v1/snapshot", { method: "PUT", headers, body });
+      const expectAnswers = async (): Promise<void> => {
+        const replay = new Replay(differences[name]);
+        await replay.http(server.fetch, withoutServers(httpRecording(`snapshots/${name}.answers`)));
+        replay.finish();
+      };
+      if (refusal !== undefined) assert.match(await (await restore(new Uint8Array(readFileSync(path)))).text(), refusal);
+      const saved = await (await server.fetch("/v1/snapshot", { headers })).arrayBuffer();
+      await expectAnswers();
+      assert.equal(await (await restore(saved)).text(), "");
+      await expectAnswers();
+    });
+  }
+});
