@@ -64,6 +64,7 @@ import type { Change } from "../catalog/model/changes.ts";
 import { authorizedOperations, type Role, type RoleOptions } from "./role.ts";
 import { Server } from "./server/server.ts";
 import { AgentTokens } from "./tokens.ts";
+import { wholeNodeMeta } from "../config/config.ts";
 import { proconsulVersion } from "../version.ts";
 
 export interface AgentDependencies {
@@ -535,14 +536,14 @@ export class Agent implements AgentApi {
   }
 
   #nodeInfo() {
-    const { nodeName, advertiseAddr, datacenter, taggedAddresses, nodeMeta, locality, reportedVersion } = this.#config;
+    const { nodeName, advertiseAddr, datacenter, taggedAddresses, locality } = this.#config;
     return {
       id: this.nodeId,
       node: nodeName,
       address: advertiseAddr,
       datacenter,
       taggedAddresses,
-      meta: { "consul-network-segment": "", "consul-version": reportedVersion, ...nodeMeta },
+      meta: wholeNodeMeta(this.#config),
       ...(locality && { locality }),
     };
   }

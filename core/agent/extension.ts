@@ -27,6 +27,7 @@ export {
   encodeJsonObject,
   encodeMap,
   encodeTime,
+  nanoseconds,
   type Struct,
   structs,
   timeField,

@@ -324,3 +324,12 @@ interface AutopilotConfig {
 export function connectionsMax(setting: number): number {
   return setting > 0 ? setting : Number.POSITIVE_INFINITY;
 }
+
+/** `node_meta` with the pairs that an agent adds. Consul 1.8 has none for its version. */
+export function wholeNodeMeta({ nodeMeta, reportedVersion }: Pick<AgentConfig, "nodeMeta" | "reportedVersion">): StringMap {
+  return {
+    "consul-network-segment": "",
+    ...(!/^1\.8\./.test(reportedVersion) && { "consul-version": reportedVersion }),
+    ...nodeMeta,
+  };
+}

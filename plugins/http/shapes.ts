@@ -198,7 +198,7 @@ export function memberJson(member: Member): string {
   );
 }
 
-/** Writes a service as its own agent shows it. `datacenter` and `contentHash` are left out if "". */
+/** Writes a service as its own agent shows it. An option that is "" is left out. */
 export function agentServiceJson(service: ServiceFields, { datacenter = "", contentHash = "" } = {}): string {
   const where = `${datacenter && `,"Datacenter":${jsonString(datacenter)}`}${service.locality ? `,"Locality":${localityJson(service.locality)}` : ""}`;
   const kind = service.kind === "" ? "" : `"Kind":${jsonString(service.kind)},`;

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import { Group, type Server } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { withoutChangesSince18 } from "../support/since-1.8.ts";
 import { insist } from "../support/wait-limit.ts";
 import { consulPath, RunningAgent, root, temporaryFolder } from "../support/program.ts";
 
@@ -107,7 +108,7 @@ describe("a server of the old release", { skip }, () => {
   async function readTables(agent: RunningAgent): Promise<unknown> {
     const rows = await Promise.all(tables.map((path) => call(agent, `GET /v1/${path}`)));
     // This field of a join code changes with the clock.
-    return JSON.parse(JSON.stringify(rows), (key, value) => (key === "SecondsLeft" ? undefined : value));
+    return JSON.parse(withoutChangesSince18(JSON.stringify(rows)), (key, value) => (key === "SecondsLeft" ? undefined : value));
   }
 
   /** With only one server, the client cannot choose one of its own release. */

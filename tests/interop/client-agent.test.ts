@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { assert, describe, it } from "../support/harness.ts";
+import { withoutChangesSince18 } from "../support/since-1.8.ts";
 import { ownPortRange } from "../support/port-range.ts";
 import { insist } from "../support/wait-limit.ts";
 import { needsDig, type Response, run, RunningAgent, temporaryFolder } from "../support/program.ts";
@@ -116,7 +117,12 @@ describe("our client agent under three real Consul servers", { skip }, () => {
     ]) {
       // The catalog may change between the two requests, for example while the servers come to
       // rest.
-      const shown = ({ status, headers, body }: Response) => [path, status, body, headers["x-consul-index"]];
+      const shown = ({ status, headers, body }: Response) => [
+        path,
+        status,
+        withoutChangesSince18(body),
+        headers["x-consul-index"],
+      ];
       await insist(
         async () => [shown(await client.request("GET", path)), shown(await server().request("GET", path))],
         ([our, their]) => isDeepStrictEqual(our, their),

@@ -7,6 +7,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
+import { withoutChangesSince18 } from "../support/since-1.8.ts";
 import { ownPortRange } from "../support/port-range.ts";
 import { needsDig, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
@@ -123,7 +124,7 @@ describe("a cluster of the original Consul", { skip }, () => {
       "/v1/health/node/ext",
     ];
     const held = new Map<string, string>();
-    for (const path of paths) held.set(path, (await server.request("GET", path)).body);
+    for (const path of paths) held.set(path, withoutChangesSince18((await server.request("GET", path)).body));
     await server.stop();
 
     // A server that started empty in the old directory would look as if all data were lost, so ours
@@ -131,7 +132,8 @@ describe("a cluster of the original Consul", { skip }, () => {
     await assert.rejects(startServer(undefined, "server"), /holds a log of the original Consul \(raft\/raft\.db\)/);
     server = await startServer(undefined, "ours");
     assert.equal((await server.consul(["snapshot", "restore", snapshot])).stdout, "Restored snapshot\n");
-    for (const path of paths) assert.deepEqual([path, (await server.request("GET", path)).body], [path, held.get(path)]);
+    for (const path of paths)
+      assert.deepEqual([path, withoutChangesSince18((await server.request("GET", path)).body)], [path, held.get(path)]);
   });
 
   it("its clients find the new server, and their service is resolvable at every agent", needsDig, async () => {

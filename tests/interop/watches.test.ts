@@ -7,6 +7,7 @@ import { chmodSync, existsSync, readFileSync, watch, writeFileSync } from "node:
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
+import { as18, withoutChangesSince18 } from "../support/since-1.8.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
 
@@ -41,7 +42,10 @@ class Watched {
     const all = Object.entries(watches).map(([name, watched]) => ({ ...watched, args: [script, name] }));
     writeFileSync(join(this.folder, "watches.json"), JSON.stringify({ watches: all }));
     const settings = ["-dev", "-node=n1", "-node-id=7d9b1a52-3c44-4f0e-9a7b-0d5a1c2e3f41", "-grpc-port=-1"];
-    this.agent = await RunningAgent.start({ command, args: [...settings, `-config-file=${this.folder}/watches.json`] });
+    this.agent = await RunningAgent.start({
+      command,
+      args: [...settings, ...(command === consulPath ? [as18] : []), `-config-file=${this.folder}/watches.json`],
+    });
     await this.agent.said(/Synced node info/);
   }
 
@@ -124,7 +128,8 @@ describe("watches of a configuration, here and in Consul 1.8.7", { skip }, () =>
       const [method, path, body] = request;
       for (const { agent } of [theirs, ours]) assert.equal((await agent.request(method, path, body)).status, 200);
       for (const [name, wanted] of Object.entries(calls)) {
-        assert.equal(await ours.last(name, wanted), await theirs.last(name, wanted), name);
+        const [our, their] = [await ours.last(name, wanted), await theirs.last(name, wanted)].map(withoutChangesSince18);
+        assert.equal(our, their, name);
       }
     });
   }

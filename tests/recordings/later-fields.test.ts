@@ -1,4 +1,4 @@
-/** The fields that registrations gained after Consul 1.8, on their way through client and server. */
+/** The fields that registrations gained after Consul 1.8, through client and server. */
 import { aclConfig, managementSecret, tokenWith } from "../support/acl.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";

@@ -13,6 +13,7 @@ const changedFields: Readonly<Record<string, string>> = {
   read_replica: '"false"',
   ft_si: '"1"',
   "Mode|Peer|SamenessGroup|PeerName|ServiceSocketPath|Interval|Timeout": '""',
+  GRPCTLSPort: "-1",
   "ExposedPort|Port|LocalBindPort|Backend|api-gateway": "0",
   "NotModified|ResultsFilteredByACLs": "false",
   "ServiceLocality|Config|Targets": "null",
@@ -29,13 +30,14 @@ const member = `(?:${members.join("|")})`;
 const changedMembers = new RegExp(`${member},${space}|,${space}${member}(?=${space}\\})`, "g");
 const changedHeaders = /\nX-Consul-Query-Backend: \S+| X-Consul-Query-Backend=\S+/gi;
 /** In the tables of commands. */
-const changedCells = /,ft_si=1|, consul-version=\S+/g;
+const changedCells = /,ft_si=1/g;
 
-/** The built-in records of ACLs, as 1.21 and as 1.8.7 have them. */
+/** The built-in records of ACLs, and the Go types that errors name. */
 const changedTexts: readonly (readonly [RegExp, string])[] = [
   [/A built-in policy that grants read and write access to all Consul features/g, "Builtin Policy that grants unlimited access"],
   [/\\nmesh = \\"write\\"\\npeering = \\"write\\"/g, ""],
   [/,\s*\{\s*"ID": ?"[0-]+2",\s*"Name": ?"builtin\/global-read-only"[^}]*\}/g, ""],
+  [/(?<=(?:value|field \S+) of type )(?:struct \{.*\*structs\.Alias \}|structs\.\w+)/g, "a struct"],
   [/Initial Management Token/g, "Master Token"],
 ];
 

@@ -122,8 +122,8 @@ export function readCheckFile({ Check: given, ...others }: JsonObject): FileCont
   if (id === "") throw new Malformed("the check has no ID");
   const file = asFields(others);
   const runs = file.fields("ChkType");
-  const read = (names: object, valueOf: (name: string) => Json) =>
-    Object.fromEntries(Object.entries(names).map(([ours, theirs]) => [ours, valueOf(theirs)]));
+  const read = (names: object, readField: (name: string) => Json) =>
+    Object.fromEntries(Object.entries(names).map(([ours, theirs]) => [ours, readField(theirs)]));
   const header = runs.fields("Header");
   const item = checkDefinition({
     ...{ id, name, notes, serviceId, token: file.text("Token"), args: runs.texts("ScriptArgs") },

@@ -73,7 +73,7 @@ function decodeSocketPath(fields: Fields, name: string): { readonly socketPath: 
   return socketPath === "" ? undefined : { socketPath };
 }
 
-/** Throws `rejected` if a request or a row is about a peer. It must not be taken for a local one. */
+/** Throws `rejected` if a request or a row is about a peer. It must not count as a local one. */
 export function requireLocal(fields: Fields): Fields {
   const other = ["PeerName", "SamenessGroup"].find((name) => fields.text(name) !== "");
   if (other !== undefined) throw rejected(`Cluster peerings are not supported by this server: leave out ${other}`);

@@ -20,10 +20,8 @@ import {
 } from "../../../core/go/json-decode.ts";
 import { localityType, proxyType } from "./proxy.ts";
 
-const checkTwins =
-  'struct { Interval interface {}; Timeout interface {}; TTL interface {}; DeregisterCriticalServiceAfter interface {}; Args []string "json:\\"args\\""; ' +
-  'ScriptArgsSnake []string "json:\\"script_args\\""; DeregisterCriticalServiceAfterSnake interface {} "json:\\"deregister_critical_service_after\\""; ' +
-  'DockerContainerIDSnake string "json:\\"docker_container_id\\""; TLSSkipVerifySnake bool "json:\\"tls_skip_verify\\""; ';
+/** Consul decodes into structs without a name. Its errors also list their fields. */
+const anonymous = "struct { *structs.Alias }";
 
 const commonCheckFields = {
   Name: string,
@@ -75,21 +73,11 @@ const commonCheckFields = {
 } as const;
 
 /** The body of /v1/agent/check/register. */
-export const checkDefinitionType = custom(
-  struct(
-    `${checkTwins}ServiceIDSnake string "json:\\"service_id\\""; *structs.Alias }`,
-    { ID: string, Token: string, ...commonCheckFields },
-    laterCheck,
-  ),
-);
+export const checkDefinitionType = custom(struct(anonymous, { ID: string, Token: string, ...commonCheckFields }, laterCheck));
 
 /** A check inside a service. Its ID is called CheckID, and it has no token of its own. */
 const checkType = custom(
-  struct(
-    `${checkTwins}ServiceID string "json:\\"ServiceID\\""; ServiceIDSnake string "json:\\"service_id\\""; *structs.Alias }`,
-    { CheckID: string, ProxyHTTP: string, ProxyGRPC: string, ...commonCheckFields },
-    laterCheck,
-  ),
+  struct(anonymous, { CheckID: string, ProxyHTTP: string, ProxyGRPC: string, ...commonCheckFields }, laterCheck),
 );
 
 const addresses = map(struct("structs.ServiceAddress", { Address: string, Port: int }));
@@ -97,7 +85,7 @@ const addresses = map(struct("structs.ServiceAddress", { Address: string, Port: 
 /** The body of /v1/agent/service/register, and also a sidecar service inside such a body. */
 export const serviceDefinitionType: GoType = strict(
   struct(
-    'struct { EnableTagOverrideSnake bool "json:\\"enable_tag_override\\""; TaggedAddressesSnake map[string]structs.ServiceAddress "json:\\"tagged_addresses\\""; *structs.Alias }',
+    anonymous,
     {
       Kind: { kind: "string", goName: "structs.ServiceKind" },
       ID: string,
@@ -120,7 +108,7 @@ export const serviceDefinitionType: GoType = strict(
       Locality: localityType,
       Proxy: proxyType,
       Connect: lenient(
-        struct('struct { SidecarServiceSnake *structs.ServiceDefinition "json:\\"sidecar_service\\""; *structs.Alias }', {
+        struct(anonymous, {
           Native: bool,
           get SidecarService() {
             return serviceDefinitionType;

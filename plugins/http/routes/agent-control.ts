@@ -1,4 +1,5 @@
 /** /v1/agent/: the agent itself, its members, its metrics, joining, leaving and reloading. */
+import { wholeNodeMeta } from "../../../core/config/config.ts";
 import { isDiscovery } from "../../../core/config/discovery-text.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { goQuote } from "../../../core/go/text.ts";
@@ -102,7 +103,7 @@ function self(context: ApiContext, request: HttpRequest): HttpReply {
   const coordinate = config.disableCoordinates ? "null" : coordinateJson(agent.cluster.coordinate());
   const json =
     `{"Config":${summary},"DebugConfig":${jsonValue(debugConfig(agent))},"Coord":${coordinate},"Member":${memberJson(agent.cluster.self())},` +
-    `"Stats":${jsonMap(agent.stats(), jsonStringMap)},"Meta":${jsonStringMap({ ...config.nodeMeta, "consul-network-segment": "", "consul-version": config.reportedVersion })}}`;
+    `"Stats":${jsonMap(agent.stats(), jsonStringMap)},"Meta":${jsonStringMap(wholeNodeMeta(config))}}`;
   return jsonReply(json, isPretty(request, agent));
 }
 

@@ -2,18 +2,24 @@
  * The RPC methods behind three routes of Consul's client agents. Our own agents work these answers
  * out by themselves, so that the routes also work under servers of Consul 1.8.
  */
-import { permissionsTo } from "../../../core/acl/operations.ts";
+import {
+  decodeQueryOptions,
+  encodeCheckedInstance,
+  encodeMap,
+  encodeQueryMeta,
+  encodeTime,
+  nanoseconds,
+  permissionsTo,
+  rpcMethods,
+  type Struct,
+} from "../../../core/agent/extension.ts";
 import type { ServerHealth } from "../../../core/api/autopilot.ts";
 import { readKey } from "../../../core/api/read-key.ts";
 import type { ReadOptions } from "../../../core/api/store.ts";
 import type { CheckedInstance } from "../../../core/catalog/model/records.ts";
 import type { Fields } from "../../../core/codec/fields.ts";
 import { type Encodable, Encoded, encodeList, encodePieces } from "../../../core/codec/msgpack.ts";
-import { decodeQueryOptions, encodeQueryMeta } from "../../../core/endpoints/wire/query-options.ts";
-import { encodeCheckedInstance } from "../../../core/endpoints/wire/records.ts";
-import { encodeMap, encodeTime, nanoseconds, type Struct } from "../../../core/endpoints/wire/values.ts";
 import type { Plugin, PluginContext } from "../../../core/plugin/plugin.ts";
-import { rpcMethods } from "../../../core/plugin/server.ts";
 import { inTurns } from "../../../core/time/turns.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { rejected } from "../../../core/types/errors.ts";

@@ -6,7 +6,6 @@ import {
   dc,
   decoded,
   type Feature,
-  flag,
   indexHeader,
   json,
   jsonType,
