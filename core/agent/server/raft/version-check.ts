@@ -29,8 +29,9 @@ const knownToAll: ReadonlySet<Command["kind"]> = new Set([
   "barrier",
 ]);
 
-/** An archive may hold records of the latest format. Earlier ones check config entries less. */
-const ofFormat4: ReadonlySet<Command["kind"]> = new Set(["configEntryPut", "configEntryDelete", "restoreBegin"]);
+/** A server of format 3 stores any field of a config entry, but would judge these differently. */
+const laterKinds = ["mesh", "jwt-provider", "service-intentions"];
+const laterFields = /"(?:Targets|Peer|Partition|MutualTLSMode|LoadBalancer|RequestHeaders|ResponseHeaders)":/;
 
 /** Earlier releases would apply such a registration without these fields. */
 function hasLaterFields(command: Command): boolean {
@@ -42,8 +43,19 @@ function hasLaterFields(command: Command): boolean {
 
 function formatOf(command: Command): number {
   if (hasLaterFields(command)) return 4;
-  if (ofFormat4.has(command.kind) || (command.kind === "intentionPut" && command.intention.id === "")) return 4;
-  return command.kind === "kvHistorySet" ? 3 : 2;
+  switch (command.kind) {
+    // An archive may hold records of the latest format.
+    case "restoreBegin":
+      return dataFormat;
+    case "configEntryPut":
+      return laterKinds.includes(command.entry.Kind) || laterFields.test(JSON.stringify(command.entry)) ? 4 : 2;
+    case "configEntryDelete":
+      return laterKinds.includes(command.entryKind) ? 4 : 2;
+    case "intentionPut":
+      return command.intention.id === "" ? 4 : 2;
+    default:
+      return command.kind === "kvHistorySet" ? 3 : 2;
+  }
 }
 
 /** A server that has not answered since this one started is ignored: it may be gone for good. */

@@ -65,9 +65,13 @@ describe("a server of a group", () => {
     const latest = { kind: "kvHistorySet", prefix: "", isEnabled: true } as const;
     assert.equal((await group.write(latest)).kind, "rejected");
     formats.set("b", 3);
-    for (const command of [putDefaults("web"), putIntention("", "web => db")])
+    for (const command of [
+      { kind: "configEntryPut", entry: { Kind: "mesh", Name: "mesh" } } as const,
+      putIntention("", "web => db"),
+    ])
       assert.equal((await group.write(command)).kind, "rejected");
-    await assert.rejects(group.write(putIntention("i", "web => db")), { code: "no-leader" });
+    for (const command of [putDefaults("web"), putIntention("i", "web => db")])
+      await assert.rejects(group.write(command), { code: "no-leader" });
     formats.set("b", dataFormat);
     await assert.rejects(group.write(latest), { code: "no-leader" });
     await group.stop();
