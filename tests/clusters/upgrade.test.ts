@@ -7,6 +7,7 @@ import { X509Certificate } from "node:crypto";
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
+import { meshAsOf18 } from "../interop/differential/later-mesh.ts";
 import { Group, type Server } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { withoutChangesSince18 } from "../support/since-1.8.ts";
@@ -108,7 +109,9 @@ describe("a server of the old release", { skip }, () => {
   async function readTables(agent: RunningAgent): Promise<unknown> {
     const rows = await Promise.all(tables.map((path) => call(agent, `GET /v1/${path}`)));
     // This field of a join code changes with the clock.
-    return JSON.parse(withoutChangesSince18(JSON.stringify(rows)), (key, value) => (key === "SecondsLeft" ? undefined : value));
+    return meshAsOf18(
+      JSON.parse(withoutChangesSince18(JSON.stringify(rows)), (key, value) => (key === "SecondsLeft" ? undefined : value)),
+    );
   }
 
   /** With only one server, the client cannot choose one of its own release. */
@@ -201,15 +204,13 @@ describe("servers and clients of both releases", { skip }, () => {
     await group.sameEverywhere();
   });
 
-  it("fail over from a new leader to an old one, after a server has gone back to the old release", async () => {
-    await makeLeader(server(2));
-    await group.kill(server(1));
-    group.servers[1] = { ...server(1), command: oldConsul };
-    await group.restart(server(1));
+  // No server can go back to the old release, which refuses a directory of a later data format.
+  it("hand over from a new leader to an old one, after the new one has failed", async () => {
     await makeLeader(server(2));
     await group.kill(server(2));
     await group.leader();
     await group.restart(server(2));
+    await makeLeader(server(0));
     await writeAndCheckEverywhere();
     assert.equal((await group.sameEverywhere()).size, written.length);
   });
