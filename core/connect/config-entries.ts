@@ -30,7 +30,12 @@ export type Route = Optional<{
   Match: Optional<{ HTTP: HttpMatch }>;
   Destination: Destination &
     Texts<"PrefixRewrite" | "RequestTimeout"> &
-    Optional<{ NumRetries: number; RetryOnConnectFailure: boolean; RetryOnStatusCodes: readonly number[] }>;
+    Optional<{
+      NumRetries: number;
+      RetryOnConnectFailure: boolean;
+      RetryOn: readonly string[];
+      RetryOnStatusCodes: readonly number[];
+    }>;
 }>;
 
 export type Split = Destination & Headers & { readonly Weight?: number };

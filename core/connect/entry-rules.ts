@@ -33,6 +33,9 @@ const nameLengthMax = 512;
 const mentionsMax = 64;
 const metaMax = { pairs: 64, keyBytes: 128, valueBytes: 512 } as const;
 const usualClockSkewSeconds = 30;
+const extensionNames = /^builtin\/(?:aws\/lambda|ext-authz|lua|otel-access-logging|property-override|wasm)$/;
+const retryConditions =
+  /^(?:5xx|gateway-error|reset|connect-failure|envoy-ratelimited|retriable-4xx|refused-stream|cancelled|deadline-exceeded|internal|resource-exhausted|unavailable)$/;
 const labelLengthMax = 63;
 const hostLengthMax = 255;
 
@@ -116,6 +119,8 @@ function* faultsOf(entry: ConfigEntry): Faults {
   const ofMeta = [...metaFaults(entry.Meta ?? {})];
   if (ofMeta.length > 0) yield errorList(ofMeta);
   yield* fieldFaults(entryShapes[entry.Kind], entry, "");
+  for (const { Name } of ("EnvoyExtensions" in entry && entry.EnvoyExtensions) || [])
+    if (!extensionNames.test(String(Name))) yield `EnvoyExtensions has ${goQuote(String(Name))}, which is no built-in extension`;
   if (entry.Kind === "mesh") for (const tls of Object.values(entry.TLS ?? {})) yield* tlsFaults(tls);
   if (entry.Kind === "proxy-defaults") yield* accessLogFaults(entry.AccessLogs ?? {});
   if (entry.Kind === "service-defaults") yield* defaultsFaults(entry);
@@ -236,6 +241,8 @@ export function* metaFaults(meta: StringMap): Faults {
 
 function* routeFaults({ Match: { HTTP = {} } = {}, Destination }: Route): Faults {
   yield* matchFaults(HTTP);
+  for (const condition of Destination?.RetryOn ?? [])
+    if (!retryConditions.test(condition)) yield `RetryOn has the unknown condition ${goQuote(condition)}`;
   if (Destination?.PrefixRewrite && !HTTP.PathExact && !HTTP.PathPrefix)
     yield "cannot make use of PrefixRewrite without configuring either PathExact or PathPrefix";
 }

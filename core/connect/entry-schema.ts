@@ -57,12 +57,9 @@ const accessLogs = shown(
     TextFormat: text,
   }),
 );
-const extensionName = choice(
-  "builtin/aws/lambda builtin/ext-authz builtin/lua builtin/otel-access-logging builtin/property-override builtin/wasm",
-);
 export const envoyExtensions: Shape = list(
   struct({
-    Name: shown(required(extensionName)),
+    Name: shown(needed),
     Required: shown(flag),
     Arguments: shown(freeForm),
     ConsulVersion: shown(text),
@@ -99,8 +96,6 @@ const rate = { RequestsPerSecond: int, RequestsMaxBurst: int };
 // ---- Routing
 
 const valueTests = { Present: flag, Exact: text, Prefix: text, Suffix: text, Regex: text };
-const retryCondition = choice(`5xx gateway-error reset connect-failure envoy-ratelimited retriable-4xx refused-stream
-  cancelled deadline-exceeded internal resource-exhausted unavailable`);
 
 export const routeShape: StructShape = struct({
   Match: optional({
@@ -119,7 +114,7 @@ export const routeShape: StructShape = struct({
     PrefixRewrite: text,
     NumRetries: count,
     RetryOnConnectFailure: flag,
-    RetryOn: list(retryCondition),
+    RetryOn: texts,
     RetryOnStatusCodes: list(count),
     ...headers,
   }),

@@ -35,10 +35,6 @@ import { type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
 import { type Struct, structs } from "./wire/values.ts";
 import { rejected } from "../types/errors.ts";
 
-export function configEntryHandlers(served: HandlerContext): readonly NamedHandler[] {
-  return readHandlers(served, entriesOfKind);
-}
-
 /** The Connect plugin serves these. */
 export function meshHandlers(served: HandlerContext): readonly NamedHandler[] {
   const took = async (command: Command, args: Fields, call: RpcCall): Promise<boolean> => {
@@ -46,6 +42,7 @@ export function meshHandlers(served: HandlerContext): readonly NamedHandler[] {
     return result.kind === "took" && result.effect;
   };
   return [
+    ...readHandlers(served, entriesOfKind()),
     ["ConfigEntry.Apply", async (args, call) => took(decodePut(args), args, call)],
     ["ConfigEntry.Delete", async (args, call) => ({ Deleted: await took(decodeDelete(args), args, call) })],
     // Consul's agents ask these for transparent proxies and mesh gateways, and wait for the
@@ -155,14 +152,14 @@ export const configEntries: ReadMethod<"configEntries"> = {
 const legacyKinds = entryKinds.filter((kind) => !["mesh", "jwt-provider", "service-intentions"].includes(kind));
 
 /** Only Consul's agents call this method. */
-const entriesOfKind: ReadMethod<"configEntries"> = {
+const entriesOfKind = (): ReadMethod<"configEntries"> => ({
   ...listing(encodeEntryRecord, (fields) => (fields.text("Kind") === "" ? entryKinds : [askedKind(fields)])),
   method: "ConfigEntry.List",
   pack({ Entries }, meta, { entryKinds: [first = "", second] }) {
     const Kind = second === undefined ? first : "";
     return packed(itemsOf(Entries as Encoded).length, Kind, { ...meta, Kind, Entries });
   },
-};
+});
 
 function listing(
   encodeItem: (record: ConfigEntryRecord) => Encodable,

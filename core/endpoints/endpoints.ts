@@ -24,7 +24,6 @@ import type { RpcHandler } from "../rpc/server.ts";
 import { autopilotHandlers } from "./autopilot.ts";
 import { catalogHandlers } from "./catalog.ts";
 import { setHistoryHandler } from "./changes.ts";
-import { configEntryHandlers } from "./config-entry.ts";
 import { type CoordinateServer, coordinateHandlers } from "./coordinate.ts";
 import { CoordinateBatch } from "./coordinate-batch.ts";
 import { intentionHandlers } from "./intention.ts";
@@ -64,7 +63,6 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
   });
   const built: readonly NamedHandler[] = [
     ...catalogHandlers(options, cluster),
-    ...configEntryHandlers(options),
     ...kvHandlers(options),
     ...sessionHandlers(options),
     ...txnHandlers(options),

@@ -10,7 +10,7 @@
  *   table-copy.ts          copies a table from the primary datacenter
  *   routes/                the HTTP API
  *
- * The tables, and the RPC methods that read config entries and intentions, belong to every
+ * The tables, and the RPC methods with which our agents read them, belong to every
  * server. So central service configuration works without this plugin.
  */
 import {
