@@ -67,6 +67,7 @@ export class Rig {
       clock,
       catalog,
       queryCache: this.shared,
+      isNew: () => false,
       currentConfig: () => config,
       metrics: new StoreMetrics(noMetrics),
       raft: {
