@@ -72,9 +72,12 @@ export const checksSince: ReadMethod<"checksSince"> = {
 
 const all = listAnswers("Nodes", encodeCheckedInstance, decodeCheckedInstance);
 
+/** The values of `HealthFilterType`. */
+const healthFilter = { withoutCritical: 1, passingOnly: 2 } as const;
+
 /**
- * The request cannot ask for healthy instances only. So the client receives all instances and drops
- * the others.
+ * Agents of Consul 1.21 leave it to the server to drop unhealthy instances. Servers of 1.8 cannot
+ * do that, so our agents receive all instances and drop the others.
  */
 export const checkedInstances: ReadMethod<"checkedInstances"> = {
   method: "Health.ServiceNodes",
@@ -82,7 +85,8 @@ export const checkedInstances: ReadMethod<"checkedInstances"> = {
   encode: encodeServiceSelection,
   decode: (fields, datacenter) => ({
     kind: "checkedInstances",
-    passingOnly: false,
+    passingOnly: fields.unsigned("HealthFilterType") === healthFilter.passingOnly,
+    withoutCritical: fields.unsigned("HealthFilterType") === healthFilter.withoutCritical,
     ...decodeServiceSelection(fields, datacenter),
   }),
   encodeAnswer: all.encodeAnswer,

@@ -1,4 +1,7 @@
 /** Calls across the whole API, as a client agent of Consul 1.21 made and answered them. */
+import { createRuntime } from "../../adapters/node/runtime.ts";
+import { Fields } from "../../core/codec/fields.ts";
+import { RpcClient } from "../../core/rpc/client.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import {
   type Exchange,
@@ -10,7 +13,7 @@ import {
   registerRecordedClient,
   rpcRecording,
 } from "../support/recordings.ts";
-import { insist } from "../support/wait-limit.ts";
+import { insist, waitLimit } from "../support/wait-limit.ts";
 
 /** The recorded requests for certificates name this trust domain. */
 const connect = { ca_config: { cluster_id: "4509dfc4-d5d7-4d58-056e-4c07d990a69b" } };
@@ -97,6 +100,24 @@ describe("the recorded calls of Consul 1.21", () => {
     const lan = ((await get(server, "members")) as { Name: string }[]).sort((left, right) => left.Name.localeCompare(right.Name));
     replay.compare("members", recording("rpc/serf-tags"), { lan, wan: await get(server, "members?wan=1") });
     replay.finish();
+  });
+
+  it("our server drops unhealthy instances, which a real client leaves to it", async () => {
+    const { server, rpc } = await recordedServer();
+    await using _ = server;
+    for (const Status of ["critical", "passing", "warning"]) {
+      const Check = { Name: "health", ServiceID: "web", Status };
+      await registerRecordedClient(server, { Node: Status, Service: { Service: "web" }, Check });
+    }
+    const client = new RpcClient(createRuntime({}));
+    await using _client = { [Symbol.asyncDispose]: () => client.close() };
+    const found = [];
+    for (const HealthFilterType of [0, 1, 2]) {
+      const args = { ServiceName: "web", Token: "root", HealthFilterType };
+      const reply = new Fields(await client.call(rpc, "Health.ServiceNodes", args, { timeout: waitLimit }));
+      found.push(reply.list("Nodes").map((each) => new Fields(each).fields("Node").text("Node")));
+    }
+    assert.deepEqual(found, [["critical", "passing", "warning"], ["passing", "warning"], ["passing"]]);
   });
 
   it("the list of peerings needs the rule for peering, or else that for operator", async () => {

@@ -61,7 +61,7 @@ export type Query =
   | ({ readonly kind: "nodeChecks"; readonly node: string } & Pick<Selection, "filter">)
   | ({ readonly kind: "serviceChecks"; readonly service: string } & Selection)
   | ({ readonly kind: "checksInState"; readonly state: string } & Selection)
-  | ({ readonly kind: "checkedInstances"; readonly passingOnly: boolean } & ServiceSelection)
+  | ({ readonly kind: "checkedInstances"; readonly passingOnly: boolean; readonly withoutCritical?: boolean } & ServiceSelection)
   | { readonly kind: "gatewayServices"; readonly gateway: string }
   | { readonly kind: "gatewayDump"; readonly gateway: string }
   /** "" selects every node or service. The checks of a service include those of its nodes. */

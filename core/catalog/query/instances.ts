@@ -147,6 +147,7 @@ function* checkedInstancesOf(
     if (instance !== undefined) instances.push(withChecks(tables, instance));
   }
   const selected = yield* select(tables, instances, query, { fields: checkedInstanceFields, nodeOf, isShown }, resultFilter);
+  if (query.withoutCritical) return selected.filter(({ checks }) => checks.every(({ status }) => status !== "critical"));
   return query.passingOnly ? passingInstances(selected) : selected;
 }
 
