@@ -123,7 +123,7 @@ export class Ca implements ServedCa {
         throw denial(caller.accessor, { resource: holder === "agent" ? "node" : "service", action: "write" });
     }
     return this.#withRequest(request, caller.accessor, async ({ publicKey, ...names }, charge) => {
-      const id = requestedId(names, currentConfig().datacenter);
+      const id = requestedId(names, currentConfig());
       if (holder === "agent" && id.kind !== "agent")
         throw refusal(`SPIFFE ID in CSR must be that of a client agent: ${names.uris[0]}`);
       // A follower must not sign for a token that the leader has revoked.

@@ -22,6 +22,11 @@ const namesMax = 64;
 const commonNameLengthMax = 64;
 const shownLengthMax = 300;
 
+interface Cluster {
+  readonly datacenter: string;
+  readonly domain: string;
+}
+
 type Naming = Names & { readonly commonName: string };
 
 /** `label` tells the CAs of one cluster apart: "pri-" or "sec-", and eight characters. */
@@ -42,7 +47,7 @@ function commonNameOf(id: AgentId | ServiceId): string {
 }
 
 /** Returns the identity that a request is for. Throws `rejected` if nobody may have it signed. */
-export function requestedId({ uris, dnsNames, ipAddresses }: Names, ownDatacenter: string): LeafId {
+export function requestedId({ uris, dnsNames, ipAddresses }: Names, own: Cluster): LeafId {
   // The permissions are checked for one identity, so a second one would come for free
   // (CVE-2022-40716).
   if (uris.length !== 1) throw refusal(`CSR SAN contains an invalid number of URIs: ${uris.length}`);
@@ -50,16 +55,37 @@ export function requestedId({ uris, dnsNames, ipAddresses }: Names, ownDatacente
   if (id === undefined || (id.kind === "service" && (id.namespace !== "default" || id.service.includes("/"))))
     throw refusal(`SPIFFE ID is not in the expected format: ${uris[0]}`);
   if (id.kind === "authority") throw refusal("SPIFFE ID in CSR must be a service or agent ID");
-  if (id.datacenter !== ownDatacenter)
-    throw refusal(`SPIFFE ID in CSR from a different datacenter: ${id.datacenter}, we are ${ownDatacenter}`);
+  if (id.datacenter !== own.datacenter)
+    throw refusal(`SPIFFE ID in CSR from a different datacenter: ${id.datacenter}, we are ${own.datacenter}`);
   if (dnsNames.length + ipAddresses.length > namesMax) throw refusal(`CSR SAN contains more than ${namesMax} names`);
   for (const address of ipAddresses)
     if (parseIp(address) === undefined) throw refusal(`CSR SAN contains an invalid IP address: ${address}`);
-  // A real Consul would take the holder of such a name for a server.
-  for (const name of dnsNames)
-    if (!isDnsName(name) || /(^|\.)server\.[^.]+\./i.test(name))
+  // A real Consul would take the holder of a server's name for a server.
+  for (const name of dnsNames) {
+    if (id.kind === "agent" && (!isDnsName(name) || /(^|\.)server\.[^.]+\./i.test(name)))
       throw refusal(`CSR SAN (auto_encrypt.dns_san) takes plain DNS names, without wildcards and "server.DC.DOMAIN": ${name}`);
+    if (id.kind === "service" && !isGatewayHost(name, own))
+      throw refusal(`CSR SAN of a service takes DNS names that do not cover "server.DC.DOMAIN": ${name}`);
+  }
   return id;
+}
+
+/**
+ * An ingress gateway with TLS asks for "*.ingress.DOMAIN." and "*.ingress.DC.DOMAIN.", and for the
+ * `Hosts` of its entry. Those may have a wildcard and a port.
+ */
+function isGatewayHost(name: string, { datacenter, domain }: Cluster): boolean {
+  const host = name.toLowerCase().replace(/\.?(?::\d{1,5})?$/, "");
+  if (!isDnsName(host.replace(/^\*\./, ""))) return false;
+  return ["consul", domain.toLowerCase().replace(/\.$/, "")].every((suffix) => {
+    if (!host.endsWith(`.${suffix}`)) return true;
+    const [first, second] = host
+      .slice(0, -suffix.length - 1)
+      .split(".")
+      .slice(-2);
+    if (second === undefined) return true;
+    return first === "*" ? second === "ingress" && datacenter !== "ingress" : first !== "server";
+  });
 }
 
 /** The message may quote a request, so it is cut. */

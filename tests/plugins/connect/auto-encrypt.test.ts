@@ -109,6 +109,25 @@ describe("auto_encrypt", () => {
     await assert.rejects(server.call("ConnectCA.Sign", await requestOf({}), ""), /Permission denied/);
   });
 
+  it("an ingress gateway gets its wildcards and hosts signed, but none that covers a server", async () => {
+    await using server = await signer();
+    const { answer } = await server.agent.store.read<"caRoots">({ kind: "caRoots" }, { consistency: "default" });
+    const uris = [`spiffe://${answer.trustDomain}/ns/default/dc/dc1/svc/gateway`];
+    const sign = (dnsNames: readonly string[]) => {
+      const ask = async () =>
+        server
+          .call("ConnectCA.Sign", await requestOf({ uris, dnsNames }), managementSecret)
+          .then((reply) => new Fields(reply).text("CertPEM"), messageOf);
+      return insist(ask, (said) => !said.includes("Rate limit"));
+    };
+    const hosts = ["*.ingress.consul.", "*.ingress.dc1.consul.", "*.example.com", "server.example.com", "example.com:8443"];
+    const cert = await sign(hosts);
+    assert.match(cert, /BEGIN CERTIFICATE/);
+    assert.deepEqual((await certificates.describe(cert)).dnsNames, hosts);
+    for (const name of ["server.dc1.consul.", "a.SERVER.dc2.consul", "*.dc2.consul.", "*.server.dc1.consul", "*.*.consul", "*"])
+      assert.match(await sign([name]), /do not cover/);
+  });
+
   it("only an operator gets an intermediate, which can sign no further CA", async () => {
     await using server = await signer();
     const { answer } = await server.agent.store.read<"caRoots">({ kind: "caRoots" }, { consistency: "default" });
