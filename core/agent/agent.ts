@@ -465,7 +465,7 @@ export class Agent implements AgentApi {
       onFullSyncNeeded: () => this.#antiEntropy.syncFull(),
       onEnd: (code) => onEnd?.(code),
     };
-    if (config.server) return new Server(options, network?.createListener);
+    if (config.server) return new Server(options, network);
     if (network !== undefined) return network.createClient(options);
     throw new AgentError("config-invalid", {
       message: "A client agent reaches its servers through sockets: start it with them, or as a server (server = true)",

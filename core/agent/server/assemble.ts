@@ -23,7 +23,8 @@ import { KeyringOperations } from "../members/keyring.ts";
 import { Members } from "../members/members.ts";
 import { AutopilotOperations } from "./autopilot.ts";
 import { serverCluster } from "./cluster.ts";
-import { Datacenters } from "./datacenters.ts";
+import type { Network } from "../network.ts";
+import { Datacenters, type DatacentersOptions } from "./datacenters.ts";
 import { InitialRestore } from "./initial-restore.ts";
 import { RaftNode } from "./raft/raft-node.ts";
 import { PeerCalls, raftStatsOf } from "./peer-calls.ts";
@@ -40,15 +41,15 @@ type Consensus = ReturnType<typeof createConsensus>;
 type Stores = ReturnType<typeof createStores>;
 type Leadership = ReturnType<typeof createLeadership>;
 
-export function assembleServer(options: RoleOptions, logger: Logger): ServerComponents {
-  const consensus = createConsensus(options, logger);
+export function assembleServer(options: RoleOptions, logger: Logger, network: Network | undefined): ServerComponents {
+  const consensus = createConsensus(options, logger, network);
   const stores = createStores(options, logger, consensus);
   const leadership = createLeadership(options, logger, consensus, stores);
   return { ...consensus, ...stores, ...leadership, ...createApis(options, logger, consensus, stores, leadership) };
 }
 
 /** Gossip, the connections to other servers, Raft and its state machine. */
-function createConsensus(options: RoleOptions, logger: Logger) {
+function createConsensus(options: RoleOptions, logger: Logger, network: Network | undefined) {
   const { runtime, storage, tls, config, currentConfig, nodeId, createPool, onCall } = options;
   const { clock, crypto, metrics, random, memory } = runtime;
   const { datacenter } = config;
@@ -56,9 +57,13 @@ function createConsensus(options: RoleOptions, logger: Logger) {
   const plain = sockets && runtime.streams !== undefined ? fromBindAddress(runtime.streams, config.bindAddr) : undefined;
   const streamsTo = (datacenter: string) => plain && tls.secured(plain, { datacenter });
   const streams = streamsTo(datacenter);
+  const serversOf: DatacentersOptions["serversOf"] = (name, settings) => {
+    const secured = streamsTo(name);
+    return secured && network?.createClientServers({ ...settings, streams: secured });
+  };
 
   const members = new Members({ runtime, storage, config, nodeId, createPool, onCall, logger, agentLogger: options.logger });
-  const datacenters = new Datacenters({ clock, random: random.fork("datacenters"), logger, currentConfig, members, streamsTo });
+  const datacenters = new Datacenters({ clock, random: random.fork("datacenters"), logger, currentConfig, members, serversOf });
   const peers = new Peers({
     clock: pauseAwareClock(clock),
     random: random.fork("raft-transport"),
@@ -79,7 +84,7 @@ function createConsensus(options: RoleOptions, logger: Logger) {
   const raft: RaftNode = new RaftNode({ runtime, storage, config, nodeId, sockets, logger, peers, state, logBytesMax });
   const identities = new Identities({ clock, nodeId, config, catalog, raft, members, peers });
   raft.protect(identities);
-  const calls = new PeerCalls({ clock, streams, nodeId, config, peers, raft });
+  const calls = new PeerCalls({ client: streams && network?.createRpcClient({ streams, clock }), nodeId, config, peers, raft });
   const bootstrap = new Bootstrap({
     clock,
     random: random.fork("bootstrap"),

@@ -20,7 +20,7 @@ import type { DatacenterMap, Member } from "../../api/cluster.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { KeyringAnswer, KeyringRequest } from "../../api/keyring.ts";
 import { decodeKeyringAnswers, encodeKeyringRequest } from "../../endpoints/keyring.ts";
-import type { Clock, Logger, Random, Streams } from "../../ports/mod.ts";
+import type { Clock, Logger, Random } from "../../ports/mod.ts";
 import { readToPass } from "../../rpc/codec.ts";
 import { decodeQueryOptions } from "../../endpoints/wire/query-options.ts";
 import { distance } from "../../serf/coordinates.ts";
@@ -29,14 +29,14 @@ import type { Pool } from "../../serf/pool.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { type AgentError, noPathToDatacenter, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { ClientServers } from "../client/servers.ts";
+import type { ClientServers, ClientServersOptions } from "../client/servers.ts";
 import { type ClientStore, timeoutAfter } from "../client/store.ts";
 import { RemoteArchives } from "../../archive/remote.ts";
 import { serverOf } from "../members/servers.ts";
 
 export interface DatacentersOptions {
-  /** Undefined if other datacenters cannot be reached. */
-  readonly streamsTo: (datacenter: string) => Streams | undefined;
+  /** Returns undefined if other datacenters cannot be reached. */
+  readonly serversOf: (datacenter: string, options: Omit<ClientServersOptions, "streams">) => ClientServers | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -214,15 +214,12 @@ export class Datacenters {
   }
 
   #create(datacenter: string): ClientServers | undefined {
-    const { streamsTo, clock, random, logger, currentConfig } = this.#options;
-    const streams = streamsTo(datacenter);
-    if (streams === undefined) return undefined;
+    const { serversOf, clock, random, logger, currentConfig } = this.#options;
     if (this.#others.size >= datacentersMax) {
       logger.log("error", "too many datacenters: this one cannot be asked", { datacenter, datacenters_max: datacentersMax });
       return undefined;
     }
-    const servers: ClientServers = new ClientServers({
-      streams,
+    const servers: ClientServers | undefined = serversOf(datacenter, {
       clock,
       random: random.fork(`datacenter ${datacenter}`),
       logger,
@@ -231,12 +228,12 @@ export class Datacenters {
       connections: { idleTimeout, idleStreamsMax },
       onEmpty: () => {
         this.#others.delete(datacenter);
-        void servers.stop(noPathToDatacenter());
+        void servers?.stop(noPathToDatacenter());
       },
       refusal: () =>
-        this.#others.get(datacenter) !== servers ? noPathToDatacenter() : servers.offline ? unreachable() : undefined,
+        this.#others.get(datacenter) !== servers ? noPathToDatacenter() : servers?.offline ? unreachable() : undefined,
     });
-    this.#others.set(datacenter, servers);
+    if (servers !== undefined) this.#others.set(datacenter, servers);
     return servers;
   }
 }

@@ -9,8 +9,7 @@ import type { AgentConfig } from "../../config/config.ts";
 import { argsOf, type Call } from "../../endpoints/dispatch/method.ts";
 import { type RaftStats, raftStatsCall } from "../../endpoints/status.ts";
 import type { Peers } from "../../peers/peers.ts";
-import type { Clock, Streams } from "../../ports/mod.ts";
-import { RpcClient } from "../../rpc/client.ts";
+import type { RpcClient } from "../../rpc/client.ts";
 import { AgentError, noLeader } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
@@ -19,8 +18,7 @@ const leaderTimeout: Millis = 5000;
 
 export interface PeerCallsOptions {
   /** Undefined if this server is alone. */
-  readonly streams: Streams | undefined;
-  readonly clock: Clock;
+  readonly client: RpcClient | undefined;
   readonly nodeId: NodeId;
   readonly config: Pick<AgentConfig, "datacenter">;
   readonly peers: Pick<Peers, "addressOf">;
@@ -32,9 +30,8 @@ export class PeerCalls {
   readonly #client: RpcClient | undefined;
 
   constructor(options: PeerCallsOptions) {
-    const { streams, clock } = options;
     this.#options = options;
-    if (streams !== undefined) this.#client = new RpcClient({ streams, clock });
+    this.#client = options.client;
   }
 
   /**

@@ -26,7 +26,7 @@ import { serverOf } from "../members/servers.ts";
 import type { AutopilotOperations } from "./autopilot.ts";
 import { serverGauges } from "./gauges.ts";
 import { leaveFault } from "./leave.ts";
-import type { ListenerOptions } from "./listener.ts";
+import type { Network } from "../network.ts";
 import { serverStats } from "./stats.ts";
 import type { ServerContext } from "../../plugin/rpc.ts";
 import { queryPrerequisites, rpcMethods, serverProtocols } from "../../plugin/server.ts";
@@ -35,8 +35,6 @@ import { ServerRpc } from "./rpc.ts";
 import { assembleServer, type ServerComponents } from "./assemble.ts";
 import { encode } from "../../codec/cbor.ts";
 import { decodeRequest } from "./peer-requests.ts";
-
-type CreateListener = (options: ListenerOptions) => RpcServer;
 
 export class Server implements Role {
   readonly acl: AclApi;
@@ -53,18 +51,18 @@ export class Server implements Role {
   readonly #logger: Logger;
   readonly #components: ServerComponents;
   readonly #emitGauges: () => void;
-  readonly #createListener: CreateListener | undefined;
+  readonly #network: Network | undefined;
   #listener: RpcServer | undefined;
   #hadLeader = false;
   #isLeaving = false;
   /** Settles when this server has established its last leadership, or given it up. */
   #established: Promise<void> = Promise.resolve();
 
-  /** Without `createListener`, the server is alone. */
-  constructor(options: RoleOptions, createListener: CreateListener | undefined) {
-    this.#createListener = createListener;
+  /** Without `network`, the server is alone. */
+  constructor(options: RoleOptions, network: Network | undefined) {
+    this.#network = network;
     const logger = options.logger.child("server");
-    const components = assembleServer(options, logger);
+    const components = assembleServer(options, logger, network);
     const { acl, aclStore, catalog, store, raft, members, datacenters, calls, sessions, queryCache } = components;
     const { config, nodeId } = options;
     const { clock, metrics } = options.runtime;
@@ -138,7 +136,7 @@ export class Server implements Role {
     for (const method of methods) this.rpc.register(method);
     const unverifiedMethods = methods.filter((method) => method.allowsUnverifiedCallers).map(({ name }) => name);
     const { handlers } = this.rpc;
-    this.#listener = this.#createListener?.({
+    this.#listener = this.#network?.createListener({
       runtime,
       tls,
       config,

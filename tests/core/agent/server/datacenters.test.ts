@@ -14,6 +14,7 @@ import { assert, describe, it } from "../../../support/harness.ts";
 import { constantRandom } from "../../../support/virtual-clock.ts";
 import { recordingLogger, type ServedCatalog, servedCatalog, startServer, testConfig } from "../../endpoints/rpc-pair.ts";
 import { leaderCall } from "../../../../core/endpoints/status.ts";
+import { ClientServers } from "../../../../core/agent/client/servers.ts";
 
 /** Returns the server "b1" of dc2, at 10.0.2.1, for the name "b1.dc2". */
 function member(name: string, status: Member["status"] = "alive", tags: Readonly<Record<string, string>> = {}): Member {
@@ -50,7 +51,7 @@ class Federation {
       coordinateOf: (name) => this.coordinates.get(name),
     };
     this.datacenters = new Datacenters({
-      streamsTo: () => served.world.streams("10.0.1.1"),
+      serversOf: (_, options) => new ClientServers({ ...options, streams: served.world.streams("10.0.1.1") }),
       clock: served.world.clock,
       random: constantRandom(),
       logger: recordingLogger(this.lines),
