@@ -5,6 +5,7 @@ import { utf8 } from "../types/bytes.ts";
 import { assert } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Json, JsonObject } from "../types/json.ts";
+import { localTime, utc } from "../types/time-zone.ts";
 import { type Shape, zeroOf } from "./entry-shapes.ts";
 
 /** `value` is in the stored form. */
@@ -12,7 +13,7 @@ export function shapedJson(shape: Shape, value: Json = zeroOf(shape)): string {
   if (value === null) return "null";
   if (shape.kind === "list") return jsonArray(value as readonly Json[], (item) => shapedJson(shape.of, item));
   if (shape.kind === "map") return jsonMap(value as JsonObject, (item) => shapedJson(shape.of, item));
-  if (shape.kind === "time") return jsonValue(new Date(value as number).toISOString());
+  if (shape.kind === "time") return jsonValue(localTime(value as number, utc));
   if (shape.shownAs === "nanoseconds") return String(Math.round(millisOf(value) * 1e6));
   if (shape.shownAs === "base64") return jsonBytes(utf8(value as string));
   if (shape.kind !== "struct") return jsonValue(value);

@@ -50,7 +50,7 @@ export function createLeader({ clock, catalog, write, members = () => [], announ
   return {
     leader: new Leader({
       routines: () => [],
-      initialRestore: { run: async () => {}, awaitsMembers: false },
+      initialRestore: { isPossible: false, run: async () => {}, awaitsMembers: false },
       ...given,
       sessions,
       autopilot: idle,

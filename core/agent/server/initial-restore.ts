@@ -44,6 +44,11 @@ export class InitialRestore {
     this.#options = options;
   }
 
+  /** False if {@link run} has certainly nothing to do. */
+  get isPossible(): boolean {
+    return this.#options.config.restore !== "" || this.#options.catalog.isNew;
+  }
+
   /** Called before a server without data starts Raft. Rejects with `config-invalid`. */
   async checkFile(): Promise<void> {
     const { config, runtime } = this.#options;

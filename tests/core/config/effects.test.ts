@@ -62,6 +62,8 @@ const samples: Readonly<Record<string, string>> = {
   syslog_facility: '"user"',
   watches: '[{ type = "nodes" args = ["x"] }]',
   reported_version: '"1.20.0"',
+  restore: '"x" server = true',
+  restore_partial: 'true restore = "x" server = true',
   "addresses.dns_tls": '"10.0.0.9" } ports { dns_tls = 853',
   "addresses.https": '"10.0.0.9" } ports { https = 8501',
   "auto_encrypt.allow_tls": "true } server = true ports {",

@@ -35,8 +35,8 @@ describe("flags of the agent are accepted, or refused in Consul's words", () => 
 
 describe("the flags of the agent", () => {
   it("are Consul's 65, those of Atlas and of later releases, and ours, each with a help of its own", () => {
-    assert.equal(AGENT_FLAGS.length, 75);
-    assert.equal(new Set(AGENT_FLAGS.map((flag) => flag.help)).size, 75);
+    assert.equal(AGENT_FLAGS.length, 77);
+    assert.equal(new Set(AGENT_FLAGS.map((flag) => flag.help)).size, 77);
     assert.deepEqual(AGENT_FLAGS.map((flag) => flag.name).sort(), [...AGENT_FLAGS.map((flag) => flag.name)].sort());
   });
 
