@@ -110,6 +110,14 @@ export function protocolOf(find: FindEntry, service: string): string {
   return typeof given === "string" && given !== "" ? given.toLowerCase() : "tcp";
 }
 
+/** In Consul, service-defaults without a protocol mean tcp, whatever proxy-defaults say. */
+export function withTcpDefault(find: FindEntry): FindEntry {
+  return (kind, name) => {
+    const entry = find(kind, name);
+    return entry && kind === "service-defaults" ? { Protocol: "tcp", ...entry } : entry;
+  };
+}
+
 const nodeShape = struct({
   Type: text,
   Name: text,

@@ -120,6 +120,26 @@ describe("the recorded calls of Consul 1.21", () => {
     assert.deepEqual(found, [["critical", "passing", "warning"], ["passing", "warning"], ["passing"]]);
   });
 
+  it("service-defaults without a protocol mean tcp, whatever proxy-defaults say", async () => {
+    await using server = (await recordedServer()).server;
+    const listener = (Protocol: string) => ({
+      Kind: "ingress-gateway",
+      Name: "gateway",
+      Listeners: [{ Port: 1, Protocol, Services: [{ Name: "db" }] }],
+    });
+    const statuses = [];
+    for (const entry of [
+      { Kind: "proxy-defaults", Name: "global", Config: { protocol: "http" } },
+      { Kind: "service-defaults", Name: "db" },
+      { Kind: "service-defaults", Name: "spare", Protocol: "tcp" },
+      { Kind: "service-resolver", Name: "db", Failover: { "*": { Service: "spare" } } },
+      listener("tcp"),
+      listener("grpc"),
+    ])
+      statuses.push((await server.fetch("/v1/config", { method: "PUT", headers, body: JSON.stringify(entry) })).status);
+    assert.deepEqual(statuses, [200, 200, 200, 200, 200, 500]);
+  });
+
   it("the list of peerings needs the rule for peering, or else that for operator", async () => {
     await using server = (await recordedServer()).server;
     const put = async (path: string, body: object) =>

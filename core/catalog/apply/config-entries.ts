@@ -16,6 +16,8 @@ import { foldedKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 
+type EntryCommand = ConnectCommandOf<"configEntryPut" | "configEntryDelete">;
+
 /** A list with more JSON than this takes longer than a turn to render. */
 const shortListLengthMax = 32 * 1024;
 
@@ -31,7 +33,7 @@ export function putConfigEntry(tables: Tables, index: LogIndex, command: Connect
   if (command.index !== undefined && command.index !== (before?.modifyIndex ?? 0)) return false;
   if (command.entry.Kind === intentionsKind) putIntentionsEntry(tables, index, command.entry);
   else tables.configEntries.put(after);
-  afterChange(tables, index, { before: before?.entry, after: entry }, command.isCopy);
+  afterChange(tables, index, { before: before?.entry, after: entry }, command);
   return true;
 }
 
@@ -47,7 +49,7 @@ export function deleteConfigEntry(tables: Tables, index: LogIndex, command: Conn
   if (command.index !== undefined && command.index !== before.modifyIndex) return false;
   if (Kind === intentionsKind) putIntentionsEntry(tables, index, { Kind, Name });
   else tables.configEntries.delete(foldedKey(Kind, Name));
-  afterChange(tables, index, { before: before.entry, after: undefined }, command.isCopy);
+  afterChange(tables, index, { before: before.entry, after: undefined }, command);
   return true;
 }
 
@@ -55,8 +57,8 @@ export function findEntry(tables: Tables, kind: string, name: string): ConfigEnt
   return kind === intentionsKind ? intentionsEntry(tables, name) : tables.configEntries.get(foldedKey(kind, name));
 }
 
-function afterChange(tables: Tables, index: LogIndex, change: EntryChange, isCopy = false): void {
-  if (!isCopy) checkEntries(tables, change);
+function afterChange(tables: Tables, index: LogIndex, change: EntryChange, { isCopy, triesTcp }: EntryCommand): void {
+  if (!isCopy) checkEntries(tables, change, triesTcp);
   if ((change.before ?? change.after)?.Kind === intentionsKind) return;
   tables.bump(topics.configEntries, index);
   for (const entry of [change.before, change.after]) {

@@ -1,6 +1,6 @@
 /** Checks that config entries still fit together after one of them has changed. */
 import type { ConfigEntry, EntryKind } from "../../connect/config-entries.ts";
-import { type DiscoveryChain, type FindEntry, protocolOf } from "../../connect/discovery-chain.ts";
+import { type DiscoveryChain, type FindEntry, protocolOf, withTcpDefault } from "../../connect/discovery-chain.ts";
 import { compileChain } from "../../connect/discovery-chain-compiler.ts";
 import { statedLinks, wildcard } from "../../connect/gateways.ts";
 import { endOf, type Intention } from "../../connect/intentions.ts";
@@ -21,8 +21,22 @@ export interface EntryChange {
 }
 
 /** Call this when the table has the change already. Throws `CommandRejected`. */
-export function checkEntries(tables: Tables, { before, after }: EntryChange): void {
-  const check = new EntryCheck(tables);
+export function checkEntries(tables: Tables, change: EntryChange, triesTcp = false): void {
+  const find = entryFinder(tables);
+  try {
+    checkWith(tables, change, find);
+  } catch (error) {
+    if (!triesTcp || !(error instanceof CommandRejected)) throw error;
+    try {
+      checkWith(tables, change, withTcpDefault(find));
+    } catch (second) {
+      throw second instanceof CommandRejected ? error : second;
+    }
+  }
+}
+
+function checkWith(tables: Tables, { before, after }: EntryChange, find: FindEntry): void {
+  const check = new EntryCheck(tables, find);
   const kind = (after ?? before)?.Kind;
   if (kind === "ingress-gateway" || kind === "terminating-gateway") {
     if (after !== undefined) check.gateway(after);
@@ -31,7 +45,7 @@ export function checkEntries(tables: Tables, { before, after }: EntryChange): vo
   if (after?.Kind === intentionsKind) check.intentions(after);
   if (kind === "jwt-provider" && after === undefined) checkUnused(tables, before?.Name);
   if (kind === intentionsKind || kind === "jwt-provider" || kind === "mesh") return;
-  if (isPermissive(after) && !isPermissive(before) && !entryFinder(tables)("mesh", "mesh")?.AllowEnablingPermissiveMutualTLS)
+  if (isPermissive(after) && !isPermissive(before) && !find("mesh", "mesh")?.AllowEnablingPermissiveMutualTLS)
     throw new CommandRejected(
       "MutualTLSMode cannot become permissive: set AllowEnablingPermissiveMutualTLS in the mesh entry first",
     );
@@ -71,11 +85,13 @@ function decisivePart(entry: ConfigEntry | undefined): unknown {
 
 class EntryCheck {
   readonly #tables: Tables;
+  readonly #find: FindEntry;
   readonly #chains = new Map<string, DiscoveryChain>();
   #steps = 0;
 
-  constructor(tables: Tables) {
+  constructor(tables: Tables, find: FindEntry) {
     this.#tables = tables;
+    this.#find = find;
   }
 
   gateway(entry: ConfigEntry): void {
@@ -92,13 +108,13 @@ class EntryCheck {
     const rows = intentionsOf(entry);
     if (rows.some(needsHttp)) this.speaksHttp(entry.Name);
     for (const name of new Set(rows.flatMap(providersOf)))
-      if (entryFinder(this.#tables)("jwt-provider", name) === undefined)
+      if (this.#find("jwt-provider", name) === undefined)
         throw new CommandRejected(`The JWT provider ${goQuote(name)} does not exist. Write its jwt-provider entry first`);
   }
 
   /** A proxy for TCP would deny all that the permissions of an intention allow. */
   speaksHttp(service: string): void {
-    const protocol = protocolOf(entryFinder(this.#tables), service).replace(/^(http2|grpc)$/, "http");
+    const protocol = protocolOf(this.#find, service).replace(/^(http2|grpc)$/, "http");
     if (protocol !== "http")
       throw new CommandRejected(
         `service ${goQuote(service)} has protocol ${goQuote(protocol)}, which is incompatible with L7 intentions permissions`,
@@ -144,7 +160,7 @@ class EntryCheck {
     try {
       // Entries hold in all datacenters, so any name serves. Consul's errors have this one.
       const request = { service, compileIn: "dc1", overrides: {} };
-      const { chain, steps } = compileChain(request, { find: entryFinder(this.#tables), trustDomain: "" });
+      const { chain, steps } = compileChain(request, { find: this.#find, trustDomain: "" });
       this.#spend(steps);
       this.#chains.set(service, chain);
       return chain;

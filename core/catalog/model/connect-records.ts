@@ -69,6 +69,11 @@ interface EntryTerms {
   readonly index?: LogIndex;
   /** Replication skips the checks across entries, because the primary datacenter has made them. */
   readonly isCopy?: true;
+  /**
+   * The change also passes if it does with service-defaults that mean tcp, as in Consul. The leader
+   * sets this, because earlier releases refuse such a change, and their logs must replay alike.
+   */
+  readonly triesTcp?: true;
 }
 
 export interface IntentionRecord extends Intention, Indexed {}

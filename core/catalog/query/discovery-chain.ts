@@ -1,4 +1,4 @@
-import type { DiscoveryChain, FindEntry } from "../../connect/discovery-chain.ts";
+import { type DiscoveryChain, type FindEntry, withTcpDefault } from "../../connect/discovery-chain.ts";
 import { compileChain } from "../../connect/discovery-chain-compiler.ts";
 import { AgentError } from "../../types/errors.ts";
 import { trustDomainOf } from "../apply/connect-ca.ts";
@@ -20,17 +20,10 @@ export function discoveryChain(tables: Tables, query: QueryOf<"discoveryChain">)
   return { ...underTopic(tables, topics.configEntries, chain), wakes: [...wakes], stales: [topics.configEntries, topics.ca] };
 }
 
-/**
- * In Consul, service-defaults without a protocol mean tcp. Writes are checked with the protocol of
- * proxy-defaults in its place, so a chain that needs that one gets it.
- */
+/** A write may also pass with the protocol of proxy-defaults, so a chain that needs it gets it. */
 function compiled(query: QueryOf<"discoveryChain">, find: FindEntry, trustDomain: string): DiscoveryChain {
-  const findAsConsul: FindEntry = (kind, name) => {
-    const entry = find(kind, name);
-    return entry && kind === "service-defaults" ? { Protocol: "tcp", ...entry } : entry;
-  };
   try {
-    return compileChain(query, { find: findAsConsul, trustDomain }).chain;
+    return compileChain(query, { find: withTcpDefault(find), trustDomain }).chain;
   } catch (error) {
     if (!(error instanceof AgentError)) throw error;
     return compileChain(query, { find, trustDomain }).chain;

@@ -36,7 +36,7 @@ import type { Bytes } from "../../../types/bytes.ts";
 import { AgentError, noLeader, rejected } from "../../../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../../types/ids.ts";
 import type { Identities } from "../../leader/identities.ts";
-import { refusalForOlder } from "./version-check.ts";
+import { refusalForOlder, withLatestRules } from "./version-check.ts";
 import { recover, refuseForeignLog } from "./recovery.ts";
 import { ElectionLog } from "./election-log.ts";
 import { encodeCommand, type StateMachine } from "./fsm.ts";
@@ -211,7 +211,8 @@ export class RaftNode {
     if (conflict !== undefined) return { kind: "rejected", message: conflict };
     const first = catalog.splitCommand(command);
     if (first.length > 0) await this.#writeSplit(command, first);
-    return (await this.propose(data)).result as CommandResult;
+    const marked = withLatestRules(command, this.servers(), this.#options.peers);
+    return (await this.propose(marked === command ? data : encodeCommand(marked))).result as CommandResult;
   }
 
   async #writeSplit(command: Command, first: readonly Command[]): Promise<void> {

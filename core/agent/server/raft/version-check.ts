@@ -42,7 +42,7 @@ function hasLaterFields(command: Command): boolean {
 }
 
 function formatOf(command: Command): number {
-  if (hasLaterFields(command)) return 4;
+  if (hasLaterFields(command) || "triesTcp" in command) return 4;
   switch (command.kind) {
     // An archive may hold records of the latest format.
     case "restoreBegin":
@@ -56,6 +56,13 @@ function formatOf(command: Command): number {
     default:
       return command.kind === "kvHistorySet" ? 3 : 2;
   }
+}
+
+/** Marks a change of a config entry for the rules of this release, if all servers know them. */
+export function withLatestRules(command: Command, servers: readonly RaftServer[], peers: Pick<Peers, "formatOf">): Command {
+  if (command.kind !== "configEntryPut" && command.kind !== "configEntryDelete") return command;
+  const marked = { ...command, triesTcp: true } as const;
+  return refusalForOlder(marked, servers, peers) === undefined ? marked : command;
 }
 
 /** A server that has not answered since this one started is ignored: it may be gone for good. */

@@ -1,4 +1,5 @@
 /** A server of a group, seen by its peers and its own clients. */
+import { withLatestRules } from "../../../../core/agent/server/raft/version-check.ts";
 import { memoryStorage } from "../../../../adapters/shared/memory.ts";
 import { RaftNode } from "../../../../core/agent/server/raft/raft-node.ts";
 import { StateMachine } from "../../../../core/agent/server/raft/fsm.ts";
@@ -75,6 +76,12 @@ describe("a server of a group", () => {
     formats.set("b", dataFormat);
     await assert.rejects(group.write(latest), { code: "no-leader" });
     await group.stop();
+  });
+
+  it("asks for the latest rules of config entries only if all servers know them", () => {
+    const servers = [{ id: "b", address: "b:8300", voter: true }];
+    const isMarked = (format: number) => "triesTcp" in withLatestRules(putDefaults("web"), servers, { formatOf: () => format });
+    assert.deepEqual([3, dataFormat].map(isMarked), [false, true]);
   });
 
   it("takes a message from the server that it names as its sender, and from no other", async () => {
