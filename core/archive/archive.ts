@@ -192,7 +192,8 @@ export class Archives {
       const length = await readRows(this.#options.crypto, archive, verified, (frames) => this.#send(id, frames));
       await this.#write({ kind: "restoreEnd", id, length, ...condition });
     } catch (error) {
-      this.#discard(id);
+      // The rest of an initial restore tells the next leader that it must not begin empty.
+      if (!onlyIfNew) this.#discard(id);
       throw error;
     }
   }

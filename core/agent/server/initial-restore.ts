@@ -7,6 +7,8 @@
  * never restores, so the flag may stay in a unit file.
  *
  * A server with a file announces that in a tag. A leader without one hands over to such a server.
+ * Tags do not survive a restart, but an unfinished restore in the log does, and has the same
+ * effect.
  */
 import type { Archives } from "../../archive/archive.ts";
 import { type ArchiveSource, archiveIn, checkRows, requireRestorable, verifyArchive } from "../../archive/verify.ts";
@@ -29,7 +31,7 @@ export interface InitialRestoreOptions {
   readonly runtime: Pick<Runtime, "clock" | "crypto" | "compression" | "host" | "name">;
   readonly config: Pick<AgentConfig, "restore" | "restorePartial" | "datacenter">;
   readonly logger: Logger;
-  readonly catalog: Pick<Catalog, "isNew">;
+  readonly catalog: Pick<Catalog, "isNew" | "restoringId">;
   readonly members: Pick<Members, "members">;
   readonly raft: Pick<RaftNode, "readIndex" | "whenApplied" | "transferLeadership">;
   readonly archives: Pick<Archives, "restore">;
@@ -71,7 +73,7 @@ export class InitialRestore {
     const holders = members
       .members("lan")
       .filter((member) => member.tags["restore"] === "1" && member.status !== "left" && serverOf(member, config.datacenter));
-    if (config.restore === "" && holders.length === 0) return;
+    if (config.restore === "" && !catalog.isNew) return;
     // After a restart, the catalog looks new until the log is applied.
     await raft.whenApplied(await raft.readIndex(), readTimeout);
     if (!catalog.isNew) {
@@ -79,12 +81,11 @@ export class InitialRestore {
     } else if (config.restore !== "") {
       // This server may lose its leadership meanwhile, and its successor may finish first.
       await archives.restore(await this.#open(), { partial: config.restorePartial, onlyIfNew: true });
-    } else {
+    } else if (holders.length > 0 || catalog.restoringId !== undefined) {
       const holder = holders.find(({ status }) => status === "alive");
       if (holder !== undefined) await raft.transferLeadership(holder.tags["id"]);
-      throw new Error(
-        `waiting for a server with -restore to restore its snapshot: ${holders.map(({ name }) => name).join(", ")}`,
-      );
+      const names = holders.map(({ name }) => name).join(", ") || "one has begun, but is gone. Start a server with that flag";
+      throw new Error(`waiting for a server with -restore to restore its snapshot: ${names}`);
     }
   }
 
