@@ -306,7 +306,7 @@ class Writer {
 
   #number(value: number): void {
     if (!Number.isInteger(value)) this.#float(value);
-    else if (!Number.isSafeInteger(value)) this.#bigint(BigInt(value));
+    else if (!Number.isSafeInteger(value)) this.#bigint(nearestInt64(BigInt(value)));
     else if (value >= 0) {
       if (value < 0x80) this.#byte(value);
       else if (value < 0x100) this.#sized(0xcc, 1, value);
@@ -499,6 +499,12 @@ function sortedFields(fields: { readonly [field: string]: Encodable | undefined 
 function narrowed(value: bigint): number | bigint {
   const number = Number(value);
   return Number.isSafeInteger(number) ? number : value;
+}
+
+/** A number may have been rounded beyond Go's int64. Go would refuse the whole message for that. */
+export function nearestInt64(value: bigint): bigint {
+  const limit = 2n ** 63n;
+  return value >= limit ? limit - 1n : value < -limit ? -limit : value;
 }
 
 const shortMax = 32;

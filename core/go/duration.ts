@@ -53,6 +53,14 @@ export function parseDuration(text: string): ParsedDuration {
   return { kind: "duration", millis: (negative ? -total : total) / 1e6 };
 }
 
+/** The longest duration in whole milliseconds. Beyond it, rounding could leave Go's range. */
+const millisMax = Math.floor(nanosecondsMax / 1e6);
+
+/** Takes a duration that came as a number. One that Go cannot hold becomes the longest. */
+export function millisOfNanoseconds(nanoseconds: number): Millis {
+  return Math.max(-millisMax, Math.min(millisMax, Math.trunc(nanoseconds) / 1e6));
+}
+
 /** As Go prints it: "0s", "1.5s", "300ms", "2m0s", "87600h0m0s". */
 export function formatDuration(millis: Millis): string {
   const nanoseconds = Math.round(Math.abs(millis) * 1e6);

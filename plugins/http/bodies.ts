@@ -1,6 +1,6 @@
 /** Request bodies: Go's structs as {@link GoType}s, and the errors of decoding them. */
 import { defaultPort } from "../../core/catalog/model/ports.ts";
-import { formatDuration, parseDuration } from "../../core/go/duration.ts";
+import { formatDuration, millisOfNanoseconds, parseDuration } from "../../core/go/duration.ts";
 import { setOwn } from "../../core/go/text.ts";
 import type { CheckFields, ServiceAddress, ServiceFields, Weights } from "../../core/catalog/model/records.ts";
 import { type JsonObject, type StringMap, withoutEmpty } from "../../core/types/json.ts";
@@ -106,7 +106,7 @@ export const nodeService = struct(
  * anything else, as Consul does.
  */
 function millisOf(value: Decoded): number {
-  if (typeof value === "number") return Math.trunc(value) / 1e6;
+  if (typeof value === "number") return millisOfNanoseconds(value);
   if (typeof value !== "string") return 0;
   const parsed = parseDuration(value);
   if (parsed.kind === "invalid") throw new JsonError(parsed.problem);
@@ -127,7 +127,7 @@ const definition = lenient(
     Body: string,
     TCP: string,
     Interval: durationText,
-    OutputMaxSize: uint64,
+    OutputMaxSize: { kind: "uint64", safe: true },
     Timeout: durationText,
     DeregisterCriticalServiceAfter: durationText,
     ScriptArgs: slice(string),

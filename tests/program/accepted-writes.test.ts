@@ -65,7 +65,8 @@ const writes: Readonly<Record<string, (name: string) => Write>> = {
   },
   registration(name) {
     const proxy = { DestinationServiceName: "db", Config: { a: 1 }, Upstreams: [{ DestinationName: "x", LocalBindPort: 1 }] };
-    const Check = { ...check("c"), Node: "", Definition: { HTTP: "http://a", Interval: 1e9, Header: { a: ["b"] } } };
+    const Definition = { HTTP: "http://a", Interval: 1e9, TTL: 1e9, OutputMaxSize: 1, Header: { a: ["b"] } };
+    const Check = { ExposedPort: 1, ...check("c"), Node: "", Definition };
     const body = { ...node(name), Service: { ...service(name), Kind: "connect-proxy", Proxy: proxy }, Check };
     return inBoth("PUT catalog/register", body, "Catalog.Register", body);
   },

@@ -81,16 +81,18 @@ function texts(value: Json | undefined): Encodable {
 
 function encodeHeader(value: Json | undefined): Encodable {
   if (typeof value !== "object" || value === null || Array.isArray(value)) return null;
-  return new Map(Object.entries(value as JsonObject).map(([name, items]) => [name, texts(items)]));
+  return new Map(
+    Object.entries(value as JsonObject).map(([name, items]) => [name, Array.isArray(items) ? items.map(textOf) : null]),
+  );
 }
 
 function decodeHeader(value: Value): Json {
   if (value === null) return null;
   if (!(value instanceof Map)) throw new Malformed("Header is not a map");
-  const headers: [string, readonly string[]][] = [];
+  const headers: [string, readonly string[] | null][] = [];
   for (const [name, items] of value as ReadonlyMap<string, Value>) {
     if (items !== null && !Array.isArray(items)) throw new Malformed("Header is not a map of lists");
-    headers.push([name, ((items ?? []) as readonly Value[]).map((item) => textOfBytes(item, "Header"))]);
+    headers.push([name, (items as readonly Value[] | null)?.map((item) => textOfBytes(item, "Header")) ?? null]);
   }
   return Object.fromEntries(headers);
 }

@@ -40,7 +40,7 @@ function decodeStruct(shape: Shape, fields: Fields): JsonObject {
 function decodeField(shape: FieldShape, fields: Fields, name: string): Json {
   if (Array.isArray(shape)) return fields.list(name).map((item) => decodeStruct(shape[0], new Fields(item)));
   if (typeof shape !== "string") return decodeStruct(shape, fields.fields(name));
-  if (shape !== "free") return shape === "text" ? fields.text(name) : shape === "flag" ? fields.flag(name) : fields.signed(name);
+  if (shape !== "free") return shape === "text" ? fields.text(name) : shape === "flag" ? fields.flag(name) : fields.int64(name);
   const free = decodeJson(fields.value(name));
   if (free !== null && !isObject(free)) throw new Malformed(`${name} is not a map`);
   return free;

@@ -145,7 +145,7 @@ export function decodeService(fields: Fields): ServiceFields & Indexed {
     address: fields.text("Address"),
     taggedAddresses: decodeAddresses(fields, "TaggedAddresses"),
     meta: stringMapField(fields, "Meta"),
-    port: fields.signed("Port") || defaultPort(decodePorts(fields, "Ports")),
+    port: fields.int64("Port") || defaultPort(decodePorts(fields, "Ports")),
     ports: decodePorts(fields, "Ports"),
     ...decodeSocketPath(fields, "SocketPath"),
     ...decodeLocality(fields),
@@ -171,7 +171,7 @@ function decodePorts(fields: Fields, name: string): readonly ServicePort[] | und
   if (!fields.has(name)) return undefined;
   const ports = fields.list(name).map((value) => {
     const port = new Fields(value);
-    return { name: port.text("Name"), port: port.signed("Port"), isDefault: port.flag("Default") };
+    return { name: port.text("Name"), port: port.int64("Port"), isDefault: port.flag("Default") };
   });
   return ports.length === 0 ? undefined : ports;
 }
@@ -186,15 +186,15 @@ function decodeAddresses(fields: Fields, name: string): Readonly<Record<string, 
   if (map === undefined) return undefined;
   const entries = [...map.names()].map((key): [string, ServiceAddress] => {
     const entry = map.fields(key);
-    return [key, { address: entry.text("Address"), port: entry.signed("Port") }];
+    return [key, { address: entry.text("Address"), port: entry.int64("Port") }];
   });
   return Object.fromEntries(entries);
 }
 
 /** If one of the weights is invalid, both get their defaults. */
 function decodeWeights(fields: Fields | undefined): Weights {
-  const passing = fields?.signed("Passing") ?? 0;
-  const warning = fields?.signed("Warning") ?? 0;
+  const passing = fields?.int64("Passing") ?? 0;
+  const warning = fields?.int64("Warning") ?? 0;
   return passing < 1 || warning < 0 ? { passing: 1, warning: 1 } : { passing, warning };
 }
 
@@ -248,7 +248,7 @@ export function decodeInstance(fields: Fields): ServiceInstance {
     address: fields.text("ServiceAddress"),
     taggedAddresses: decodeAddresses(fields, "ServiceTaggedAddresses"),
     meta: stringMapField(fields, "ServiceMeta"),
-    port: fields.signed("ServicePort"),
+    port: fields.int64("ServicePort"),
     ports: decodePorts(fields, "ServicePorts"),
     ...decodeSocketPath(fields, "ServiceSocketPath"),
     ...decodeLocality(fields, "ServiceLocality"),
@@ -310,7 +310,7 @@ export function decodeCheck(fields: Fields): CheckRecord {
     type: fields.text("Type"),
     interval: fields.text("Interval") || undefined,
     timeout: fields.text("Timeout") || undefined,
-    exposedPort: fields.signed("ExposedPort") || undefined,
+    exposedPort: fields.int64("ExposedPort") || undefined,
     definition: decodeDefinition(fields.fields("Definition")),
     ...decodeIndexed(fields),
   };

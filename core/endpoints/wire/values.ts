@@ -1,6 +1,7 @@
 /** Values that occur in several of Consul's structs: durations, maps and free-form data. */
 import { Fields, textMapOf } from "../../codec/fields.ts";
-import { type Encodable, Float, Malformed, type Value } from "../../codec/msgpack.ts";
+import { type Encodable, Float, Malformed, nearestInt64, type Value } from "../../codec/msgpack.ts";
+import { millisOfNanoseconds } from "../../go/duration.ts";
 import type { Json, JsonObject, StringMap } from "../../types/json.ts";
 import { type Bytes, strictText } from "../../types/bytes.ts";
 import type { EpochMillis, Millis } from "../../types/ids.ts";
@@ -11,13 +12,12 @@ export type Struct = { readonly [field: string]: Encodable };
 /** Converts a duration to nanoseconds, which Go stores as int64. */
 export function nanoseconds(millis: Millis): number | bigint {
   const whole = Math.round(millis * 1e6);
-  // Rounding must not carry the longest duration beyond 64 bits.
-  return Number.isSafeInteger(whole) ? whole : BigInt(Math.trunc(millis)) * 1_000_000n;
+  return Number.isSafeInteger(whole) ? whole : nearestInt64(BigInt(whole));
 }
 
 /** Reads a duration in nanoseconds. The result may have a fraction. */
 export function millisField(fields: Fields, name: string): Millis {
-  return fields.int64(name) / 1e6;
+  return millisOfNanoseconds(fields.int64(name));
 }
 
 /**

@@ -1,6 +1,6 @@
 /** /v1/operator/autopilot/: the settings of autopilot, and the health of the servers. */
 import type { AutopilotRecord, AutopilotSettings } from "../../../core/catalog/model/records.ts";
-import { formatDuration, parseDuration } from "../../../core/go/duration.ts";
+import { formatDuration, millisOfNanoseconds, parseDuration } from "../../../core/go/duration.ts";
 import type { ClusterHealth, ServerHealth } from "../../../core/api/autopilot.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { fields, jsonBodyBytesMax, textOf } from "../bodies.ts";
@@ -62,7 +62,7 @@ const durationJson = (millis: Millis): string => jsonString(formatDuration(milli
 /** Accepts a duration in Go's format or a number of nanoseconds. The result is in milliseconds. */
 const duration = custom(any, (value) => {
   if (value === null || value === undefined) return 0;
-  if (typeof value === "number") return Math.trunc(value) / 1e6;
+  if (typeof value === "number") return millisOfNanoseconds(value);
   if (typeof value !== "string") {
     throw new JsonError(strconvFailure("ParseFloat", JSON.stringify(value), "syntax").error);
   }

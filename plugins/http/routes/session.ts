@@ -1,5 +1,5 @@
 /** /v1/session/: creates, destroys, renews and lists sessions. */
-import { parseDuration } from "../../../core/go/duration.ts";
+import { millisOfNanoseconds, parseDuration } from "../../../core/go/duration.ts";
 import type { NewSession } from "../../../core/catalog/model/commands.ts";
 import type { SessionRecord } from "../../../core/catalog/model/records.ts";
 import { sessionFault } from "../../../core/catalog/model/validate-session.ts";
@@ -159,7 +159,7 @@ function lockDelayOf(given: unknown): Millis {
     nanoseconds = Math.round(parsed.millis * 1e6);
   }
   if (given === null) return lockDelayDefault;
-  return nanoseconds < 1000 ? Math.max(0, nanoseconds * 1e3) : nanoseconds / 1e6;
+  return nanoseconds < 1000 ? Math.max(0, nanoseconds * 1e3) : millisOfNanoseconds(nanoseconds);
 }
 
 async function destroy(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
