@@ -6,10 +6,10 @@ import { Fields } from "../codec/fields.ts";
 import { Malformed, type Value } from "../codec/msgpack.ts";
 import { type CaConfiguration, configurationFault, settingsOf } from "../connect/ca-settings.ts";
 import { decodeCaConfiguration, decodeRoot, writeRoot } from "../endpoints/connect-ca.ts";
-import { encodeJsonObject, encodeMap, encodeTime, timeField } from "../endpoints/wire/values.ts";
+import { encodeMap, encodeTime, timeField } from "../endpoints/wire/values.ts";
 import type { Crypto } from "../ports/crypto.ts";
 import { toHex, utf8 } from "../types/bytes.ts";
-import { type ConsulRecord, recordType } from "./consul-records.ts";
+import { type ConsulRecord, configFields, recordType, withExactConfig } from "./consul-records.ts";
 
 const recordsMax = 1024;
 /** WebCrypto lacks the curve P-224. */
@@ -30,7 +30,7 @@ export class ConsulCa {
     const active = roots.find((fields) => fields.flag("Active"));
     const [configured] = this.#all(recordType.caConfiguration);
     if (active === undefined || configured === undefined) return undefined;
-    const configuration = decodeCaConfiguration(configured);
+    const configuration = decodeCaConfiguration(withExactConfig(configured));
     const root = { ...decodeRoot(active), clusterId: configured.text("ClusterID") };
     const signer = this.#signerOf(root);
     if (signer === undefined || root.keyKind.bits === unusableBits || configurationFault(configuration) !== undefined)
@@ -83,7 +83,7 @@ export function* caRecords(ca: CaRecord, crypto: Crypto): Generator<ConsulRecord
     {
       ClusterID: root.clusterId,
       Provider: configuration.provider,
-      Config: encodeJsonObject(configuration.config),
+      ...configFields(configuration.config),
       State: encodeMap(configuration.state),
       ForceWithoutCrossSigning: configuration.isForced,
       CreateIndex: configuration.createIndex,

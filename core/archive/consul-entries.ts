@@ -15,7 +15,9 @@ import { entryRecordOf, intentionsKind, intentionsOf } from "../connect/service-
 import { encodeEntryRecord, requestedEntry } from "../endpoints/wire/config-entry.ts";
 import { decodeIntention, encodeIntention } from "../endpoints/wire/intention.ts";
 import { packed, Unpacker, unpackedArgs } from "../rpc/packed.ts";
-import { additionalRows, additions, type ConsulRecord, recordType, type Translation } from "./consul-records.ts";
+import type { JsonObject } from "../types/json.ts";
+import { sameData } from "../types/same.ts";
+import { additionalRows, additions, type ConsulRecord, recordType, type Translation, withoutNulls } from "./consul-records.ts";
 
 /** The kinds that Proconsul keeps, and Consul 1.8 does not know. */
 const laterKinds: ReadonlySet<string> = new Set(["mesh", "jwt-provider", intentionsKind]);
@@ -41,7 +43,12 @@ export function* entryRecords(
   entries: readonly ConfigEntryRecord[],
   intentions: readonly IntentionRecord[],
 ): Generator<ConsulRecord> {
-  for (const record of entries) yield entryRecord(record, {});
+  for (const record of entries) {
+    const forConsul = withoutNulls(record.entry as JsonObject) as ConfigEntryRecord["entry"];
+    const isExact = sameData(forConsul, record.entry);
+    yield entryRecord({ ...record, entry: forConsul }, isExact ? {} : { [additions]: true });
+    if (!isExact) yield* additionalRows("configEntries", [record]);
+  }
   yield* additionalRows("intentions", intentions);
   const fitsConsul18 =
     !entries.some(({ entry }) => laterKinds.has(entry.Kind)) &&

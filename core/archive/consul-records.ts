@@ -11,10 +11,13 @@ import type { AclTable } from "../catalog/model/acl-records.ts";
 import type { Topic } from "../catalog/model/queries.ts";
 import { batches, unframed } from "../catalog/snapshot/snapshot.ts";
 import { topics } from "../catalog/tables/watch.ts";
-import type { Fields } from "../codec/fields.ts";
+import { Fields } from "../codec/fields.ts";
 import { type Encodable, Malformed } from "../codec/msgpack.ts";
+import { encodeJsonObject, type Struct } from "../endpoints/wire/values.ts";
 import { goQuote } from "../go/text.ts";
 import { rejected } from "../types/errors.ts";
+import { isObject, type Json, type JsonObject } from "../types/json.ts";
+import { sameData } from "../types/same.ts";
 
 export type ConsulRecord = readonly [type: number, value: Encodable];
 /** A row as a snapshot of the catalog has it. */
@@ -71,6 +74,26 @@ export function readAdditionalRows(record: Fields): readonly Row[] {
   if (typeof table !== "string" || table in aclRecordType || !Array.isArray(rows))
     throw new Malformed("expected additional rows");
   return rows.map((row) => [table, row]);
+}
+
+/** Consul crashes when it restores free-form data with a null. To its readers, null is absent. */
+export function withoutNulls<Data extends Json>(value: Data): Data {
+  const json: Json = value;
+  if (Array.isArray(json)) return json.filter((item) => item !== null).map(withoutNulls) as Json as Data;
+  if (!isObject(json)) return value;
+  const entries = Object.entries(json).filter(([, item]) => item !== null);
+  return Object.fromEntries(entries.map(([key, item]) => [key, withoutNulls(item)])) as Data;
+}
+
+/** The free-form field `Config` for Consul, and the exact one beside it if that differs. */
+export function configFields(config: JsonObject): Struct {
+  const forConsul = withoutNulls(config);
+  return { Config: encodeJsonObject(forConsul), ...(!sameData(forConsul, config) && { [additions]: encodeJsonObject(config) }) };
+}
+
+/** The reverse of {@link configFields}. */
+export function withExactConfig(fields: Fields): Fields {
+  return fields.has(additions) ? new Fields(new Map(fields.map).set("Config", fields.value(additions))) : fields;
 }
 
 /**

@@ -44,6 +44,7 @@ import {
   type Row,
   topicOfIndexKey,
   type Translation,
+  withExactConfig,
 } from "./consul-records.ts";
 
 /** The limits for one record. A KV pair may be as large as Consul allows any request to be. */
@@ -51,6 +52,8 @@ const recordBytesMax = 64 * 1024 * 1024;
 const recordLimits = { valuesMax: 1024 * 1024 };
 /** More rows than this do not fit into a restore, however small they are. */
 const recordsMax = 32 * 1024 * 1024;
+/** The memory for what the first pass keeps. A small file can unpack to gigabytes of that. */
+const surveyBytesMax = 256 * 1024 * 1024;
 /** Further kinds of records that are left behind are counted together. */
 const namesMax = 64;
 const nameBytesMax = 256;
@@ -109,7 +112,11 @@ export async function surveyState(source: ByteSource): Promise<StateSurvey> {
   let lastIndex = await reader.head();
   let kvIndex = 0;
   const indexes = new Map<Topic, LogIndex>();
-  const raise = (topic: Topic, index: LogIndex): void => void indexes.set(topic, Math.max(indexes.get(topic) ?? 0, index));
+  const keep = budget(surveyBytesMax);
+  const raise = (topic: Topic, index: LogIndex): void => {
+    if (!indexes.has(topic)) keep([topic, index]);
+    indexes.set(topic, Math.max(indexes.get(topic) ?? 0, index));
+  };
   const firstRows: Row[] = [];
   const authority = new ConsulCa();
   const leftBehind = new Map<string, number>();
@@ -122,12 +129,12 @@ export async function surveyState(source: ByteSource): Promise<StateSurvey> {
     const { rows = [], lost, laterKind } = translate(type, value);
     if (lost !== undefined) leave(lost);
     if (laterKind !== undefined) laterKinds.add(laterKind);
-    if (caTypes.has(type)) authority.add(type, value);
+    if (caTypes.has(type)) authority.add(type, keep(value));
     for (const row of rows) {
       const index = (row[1] as { readonly modifyIndex?: LogIndex } | null)?.modifyIndex ?? 0;
       // Consul's own last index does not cover all records, for example not those of autopilot.
       lastIndex = Math.max(lastIndex, index);
-      if (row[0] === "authMethods") firstRows.push(row);
+      if (row[0] === "authMethods") firstRows.push(keep(row));
       if (row[0] === "intentions") raise(topics.intentions, index);
     }
     if (type !== recordType.index) return true;
@@ -148,6 +155,18 @@ export async function surveyState(source: ByteSource): Promise<StateSurvey> {
     lastIndex = Math.max(lastIndex, ca.modifyIndex);
   }
   return { lastIndex, kvIndex, indexes, firstRows, leftBehind, laterKinds };
+}
+
+/**
+ * Returns a function that counts the memory of its argument, and throws `rejected` at the limit.
+ */
+function budget(bytesMax: number): <Kept>(kept: Kept) => Kept {
+  let bytes = 0;
+  return (kept) => {
+    bytes += sizeOf(kept);
+    if (bytes > bytesMax) throw rejected(`its indexes, auth methods and CA exceed ${bytesMax} bytes`);
+    return kept;
+  };
 }
 
 /** Reads the same state again and yields it as frames of a catalog snapshot. */
@@ -237,7 +256,7 @@ function queryRows(fields: Fields): Translation {
 function aclRows(table: AclTable, fields: Fields): Translation {
   // Consul's leader gives a legacy token an accessor when it upgrades it.
   if (table === "tokens" && fields.text("AccessorID") === "") return { lost: legacyTokens };
-  const record = decodeAclRecord(table, fields);
+  const record = decodeAclRecord(table, withExactConfig(fields));
   const { type } = record as AuthMethodRecord;
   if (table !== "authMethods" || loginTypes.has(type)) return { rows: [[table, record]] };
   // The method stays, so that its tokens remain valid and go when it is deleted.
@@ -251,8 +270,8 @@ function registrationRows(fields: Fields): Translation {
     return { lost: "nodes, services and checks imported from peers" };
   if (service !== undefined) {
     const row: ServiceRecord = decodeServiceRecord(requireDefaultTenancy(service), fields.text("Node"));
-    const isTransparent = service.fields("Proxy").text("Mode") === "transparent";
-    return { rows: [["services", row]], ...(isTransparent && { lost: "virtual IPs for transparent proxies" }) };
+    const hasVirtualIp = service.fields("Proxy").text("Mode") === "transparent" && !service.flag(additions);
+    return { rows: [["services", row]], ...(hasVirtualIp && { lost: "virtual IPs for transparent proxies" }) };
   }
   if (check === undefined)
     return { rows: [["nodes", decodeNode(new Fields(new Map(fields.map).set("Meta", fields.value("NodeMeta"))))]] };

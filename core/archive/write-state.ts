@@ -6,6 +6,7 @@ import type { CoordinateEntry, Topic } from "../catalog/model/queries.ts";
 import type { AutopilotRecord, CheckRecord, NodeRecord, ServiceRecord, SessionRecord } from "../catalog/model/records.ts";
 import { type CatalogSnapshot, frameBytesAim, type KvRow, kvRecord } from "../catalog/snapshot/snapshot.ts";
 import { AuthorRuns } from "../catalog/tables/authors.ts";
+import { foldedKey } from "../catalog/tables/table.ts";
 import { type Encodable, encode } from "../codec/msgpack.ts";
 import { encodeAutopilot } from "../endpoints/autopilot.ts";
 import { encodeQuery } from "../endpoints/prepared-query.ts";
@@ -24,7 +25,15 @@ import { type Bytes, concat } from "../types/bytes.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { caRecords } from "./consul-ca.ts";
 import { entryRecords } from "./consul-entries.ts";
-import { aclRecordType, additions, additionalRows, type ConsulRecord, indexKeyOfTopic, recordType } from "./consul-records.ts";
+import {
+  aclRecordType,
+  additions,
+  additionalRows,
+  type ConsulRecord,
+  configFields,
+  indexKeyOfTopic,
+  recordType,
+} from "./consul-records.ts";
 
 /** Yields pieces of about 64 KiB. Equal snapshots give equal bytes. */
 export function* writeState(snapshot: CatalogSnapshot, crypto: Crypto): Generator<Bytes> {
@@ -66,17 +75,33 @@ function* stateRecords({ tables, kvIndex }: CatalogSnapshot, crypto: Crypto): Ge
 
 function rowEncoders(): Readonly<Record<string, (row: never) => ConsulRecord>> {
   const authors = new AuthorRuns();
+  const spellings = new Spellings();
   const acl = (table: AclTable) => [table, (row: AclRecords[AclTable]) => [aclRecordType[table], encodeAclRecord(table, row)]];
   return {
     ...Object.fromEntries((Object.keys(aclRecordType) as AclTable[]).map(acl)),
+    authMethods: (method: AclRecords["authMethods"]) => [
+      aclRecordType.authMethods,
+      { ...encodeAclRecord("authMethods", method), ...configFields(method.config) },
+    ],
     nodes(node: NodeRecord) {
+      spellings.define(node.node);
       const { Meta: meta = null, ...fields } = encodeNode(node);
       return [recordType.register, { ...fields, NodeMeta: meta }];
     },
-    services: (service: ServiceRecord) =>
-      onNode(service.node, { Service: { ...encodeService(service), ...(service.proxy === undefined && { Proxy: null }) } }),
-    checks: (check: CheckRecord) => onNode(check.node, { Check: adding(encodeCheck(check), check.since) }),
-    sessions: (session: SessionRecord) => [recordType.session, adding(encodeSession(session), session.isEnding)],
+    services(service: ServiceRecord) {
+      spellings.define(service.node, service.id);
+      // The mark says that a transparent proxy has no virtual IP to lose.
+      const proxy = service.proxy === undefined ? { Proxy: null } : { [additions]: true };
+      return onNode(spellings.of(service.node), { Service: { ...encodeService(service), ...proxy } });
+    },
+    checks(check: CheckRecord) {
+      const [node, serviceId] = [spellings.of(check.node), spellings.of(check.node, check.serviceId)];
+      return onNode(node, { Check: adding(encodeCheck({ ...check, node, serviceId }), check.since) });
+    },
+    sessions: (session: SessionRecord) => [
+      recordType.session,
+      adding(encodeSession({ ...session, node: spellings.of(session.node) }), session.isEnding),
+    ],
     coordinates: (entry: CoordinateEntry) => [recordType.coordinates, [encodeCoordinateEntry(entry)]],
     autopilot: (settings: AutopilotRecord) => [recordType.autopilot, encodeAutopilot(settings)],
     preparedQueries: (query: PreparedQueryRecord) => [
@@ -90,6 +115,25 @@ function rowEncoders(): Readonly<Record<string, (row: never) => ConsulRecord>> {
     },
   };
 }
+
+/**
+ * Beyond ASCII, Go and JavaScript differ in the names that are equal but for case, and Consul
+ * crashes on a check whose service it cannot find. So a reference is written as its row spells it.
+ */
+class Spellings {
+  readonly #names = new Map<string, string>();
+
+  define(node: string, serviceId?: string): void {
+    const name = serviceId ?? node;
+    if (beyondAscii.test(name)) this.#names.set(foldedKey(node, serviceId), name);
+  }
+
+  of(node: string, serviceId?: string): string {
+    return this.#names.get(foldedKey(node, serviceId)) ?? serviceId ?? node;
+  }
+}
+
+const beyondAscii = /\P{ASCII}/u;
 
 function onNode(node: string, fields: Struct): ConsulRecord {
   return [recordType.register, { Node: node, SkipNodeUpdate: true, ...fields }];

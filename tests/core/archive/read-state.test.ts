@@ -118,6 +118,23 @@ describe("a state of the original Consul", () => {
     for (const [type, value, reason] of refusals) await assert.rejects(translated(await extended(type, value)), reason);
   });
 
+  const filler = "x".repeat(4 * 1024 * 1024);
+  const hoarded: Readonly<Record<string, (name: string) => readonly [type: number, value: Encodable]>> = {
+    indexes: (name) => [16, { Key: `service.${name}${filler}`, Value: 1 }],
+    "auth methods": (Name) => [27, { Name, Type: "jwt", Description: filler }],
+    "roots of the CA": (ID) => [13, { ID, RootCert: filler }],
+  };
+  for (const [name, record] of Object.entries(hoarded))
+    it(`is refused before its ${name} fill the memory`, async () => {
+      let count = 0;
+      const read = async () => {
+        if (count++ === 0) return encode({ LastIndex: 1 });
+        const [type, value] = record(String(count));
+        return count > 80 ? undefined : concat([Uint8Array.of(type), encode(value)]);
+      };
+      await assert.rejects(surveyState({ read }), /its indexes, auth methods and CA exceed/);
+    });
+
   it("may have an unfinished write, whose map has numbers as keys", async () => {
     const chunks = Uint8Array.of(29, 0x81, 0x07, 0xc0);
     assert.deepEqual(await translated(concat([await captured(), chunks])), await translated(await captured()));
