@@ -6,7 +6,8 @@
  * Each agent has containers of its own, so that several agents in one process share nothing.
  * Nothing in core knows about them, and `new Agent({...})` works just as well without.
  */
-import "reflect-metadata"; // must stay first: tsyringe refuses to load without it, and Bun evaluates CommonJS early
+// This must stay first: tsyringe refuses to load without it, and Bun evaluates CommonJS early.
+import "reflect-metadata/lite";
 import { container, type DependencyContainer, instanceCachingFactory } from "tsyringe";
 import { Agent, type AgentDependencies } from "../../core/agent/agent.ts";
 import { nodeIdentity } from "../../core/agent/identity.ts";

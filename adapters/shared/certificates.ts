@@ -3,7 +3,7 @@ import type { Certificates } from "../../core/ports/certificates.ts";
 
 async function load(): Promise<Certificates> {
   // The library refuses to load without this polyfill, and bundlers reorder static imports.
-  await import("reflect-metadata");
+  await import("reflect-metadata/lite");
   return (await import("./x509.ts")).x509;
 }
 

@@ -1,5 +1,5 @@
 /** Servers that sign for clients, over real sockets. */
-import "reflect-metadata";
+import "reflect-metadata/lite";
 import { createRuntime } from "../../../adapters/node/runtime.ts";
 import { certificates } from "../../../adapters/shared/certificates.ts";
 import { Fields } from "../../../core/codec/fields.ts";
