@@ -102,6 +102,15 @@ export function connectionAction({ action, jwt }: Intention): Intention["action"
   return jwt?.Providers ? "deny" : action;
 }
 
+/** Up to data format 3, intentions with an ID could have permissions whatever the protocol. */
+export function needsHttp({ id, permissions }: Intention): boolean {
+  return id === "" && permissions.length > 0;
+}
+
+export function providersOf({ jwt, permissions }: Intention): readonly string[] {
+  return [jwt, ...permissions.map(({ JWT }) => JWT)].flatMap((demand) => demand?.Providers ?? []).map(({ Name = "" }) => Name);
+}
+
 /** Consul 1.8 knows intentions only by ID, so one without an ID gets one from its names. */
 export function idOf({ id, source, destination }: Intention): string {
   const half = (end: IntentionEnd) => toHex(digest(end));

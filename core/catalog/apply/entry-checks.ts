@@ -3,13 +3,12 @@ import type { ConfigEntry, EntryKind } from "../../connect/config-entries.ts";
 import { type DiscoveryChain, type FindEntry, protocolOf, withTcpDefault } from "../../connect/discovery-chain.ts";
 import { compileChain } from "../../connect/discovery-chain-compiler.ts";
 import { statedLinks, wildcard } from "../../connect/gateways.ts";
-import { endOf, type Intention } from "../../connect/intentions.ts";
+import { needsHttp, providersOf } from "../../connect/intentions.ts";
 import { type IntentionsEntry, intentionsKind, intentionsOf } from "../../connect/service-intentions.ts";
 import { goQuote } from "../../go/text.ts";
 import { AgentError } from "../../types/errors.ts";
 import { sameData } from "../../types/same.ts";
 import { entryCheckStepsMax } from "../../types/work-limits.ts";
-import { intentionsAt } from "./intentions.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import { foldedKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
@@ -53,28 +52,26 @@ function checkWith(tables: Tables, { before, after }: EntryChange, find: FindEnt
   const changed = kind === "proxy-defaults" ? tables.configEntries.rows().map(({ entry }) => entry) : [after, before];
   check.chainsThrough(changed.filter((entry) => entry !== undefined));
   if (kind !== "proxy-defaults") return;
-  for (const row of tables.intentions.rows()) if (needsHttp(row)) check.speaksHttp(row.destination.name);
+  // A protocol with requests suits all permissions.
+  const protocol = decisivePart(after);
+  if (typeof protocol === "string" && /^(?:http2?|grpc)$/i.test(protocol)) return;
+  let checked = "";
+  tables.intentions.scanBy("needsHttp", "", ({ destination: { name } }) => {
+    if (name !== checked) check.speaksHttp(name);
+    checked = name;
+  });
 }
 
 function isPermissive(entry: ConfigEntry | undefined): boolean {
   return entry !== undefined && "MutualTLSMode" in entry && entry.MutualTLSMode === "permissive";
 }
 
-/** Up to data format 3, intentions with an ID could have permissions whatever the protocol. */
-function needsHttp({ id, permissions }: Intention): boolean {
-  return id === "" && permissions.length > 0;
-}
-
-function providersOf({ jwt, permissions }: Intention): readonly string[] {
-  return [jwt, ...permissions.map(({ JWT }) => JWT)].flatMap((demand) => demand?.Providers ?? []).map(({ Name = "" }) => Name);
-}
-
 function checkUnused(tables: Tables, provider = ""): void {
-  const user = tables.intentions.rows().find((row) => providersOf(row).includes(provider));
-  if (user !== undefined)
+  tables.intentions.scanBy("provider", `${JSON.stringify(provider)}\0`, ({ destination }) => {
     throw new CommandRejected(
-      `Cannot delete the JWT provider ${goQuote(provider)}: the intentions of ${goQuote(user.destination.name)} use it`,
+      `Cannot delete the JWT provider ${goQuote(provider)}: the intentions of ${goQuote(destination.name)} use it`,
     );
+  });
 }
 
 /** The part of an entry that can make a chain invalid. Most changes of defaults cannot. */
@@ -129,7 +126,7 @@ class EntryCheck {
       if (entry.Kind === "ingress-gateway") gateways.push(entry);
       if (!entry.Kind.startsWith("service-") || this.#chains.has(entry.Name)) continue;
       this.#chainOf(entry.Name);
-      if (entry.Kind === "service-defaults" && intentionsAt(this.#tables, "destination", endOf(entry.Name)).some(needsHttp))
+      if (entry.Kind === "service-defaults" && this.#tables.intentions.hasBy("needsHttp", JSON.stringify(entry.Name)))
         this.speaksHttp(entry.Name);
       const naming = this.#tables.configEntries.by("named", foldedKey(entry.Name));
       this.#spend(naming.length);

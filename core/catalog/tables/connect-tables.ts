@@ -1,7 +1,7 @@
 /** The tables of connect-commands.ts. */
 import { servicesNamedBy } from "../../connect/config-entries.ts";
 import { statedLinks } from "../../connect/gateways.ts";
-import { type Ends, idOf } from "../../connect/intentions.ts";
+import { type Ends, idOf, needsHttp, providersOf } from "../../connect/intentions.ts";
 import type { Journal } from "./journal.ts";
 import { type ConfigEntryRecord, type IntentionRecord, isNamed, type PreparedQueryRecord } from "../model/connect-records.ts";
 import { foldedKey, Table } from "./table.ts";
@@ -22,10 +22,14 @@ export function configEntryTable(journal: Journal): Table<ConfigEntryRecord, "na
   });
 }
 
-export function intentionTable(journal: Journal): Table<IntentionRecord, "id" | "source"> {
-  return new Table<IntentionRecord, "id" | "source">(journal, intentionKey, {
+type IntentionIndex = "id" | "source" | "provider" | "needsHttp";
+
+export function intentionTable(journal: Journal): Table<IntentionRecord, IntentionIndex> {
+  return new Table<IntentionRecord, IntentionIndex>(journal, intentionKey, {
     id: (row) => idKey(idOf(row)),
     source: ({ source }) => foldedKey(source.namespace, source.name),
+    provider: (row) => providersOf(row).map((name) => JSON.stringify(name)),
+    needsHttp: (row) => (needsHttp(row) ? JSON.stringify(row.destination.name) : undefined),
   });
 }
 
