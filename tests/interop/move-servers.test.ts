@@ -151,6 +151,12 @@ describe("the servers of a Consul cluster under load", { skip }, () => {
     const instances = async () => (await client.json("/v1/health/service/web?passing&consistent")) as unknown[];
     await insist(voters, ({ length }) => length === 3);
     await insist(instances, ({ length }) => length === 1);
+    // A server of Consul refuses ACL calls until it has noticed that all others have today's ACLs.
+    for (const server of servers)
+      await insist(
+        () => server.request("GET", "/v1/acl/roles?stale"),
+        ({ status }) => status === 200,
+      );
     original = await state();
     application = new Application(client, contender.ID, token.SecretID);
     await application.progresses();
