@@ -2,19 +2,17 @@
  * The parts of an agent that talk to other agents. They are passed in, so that a bundle for the
  * edge or a browser contains no gossip, no RPC server, no RPC client and no client agent.
  */
-import { RpcClient, type RpcClientOptions } from "../rpc/client.ts";
+import { RpcClient } from "../rpc/client.ts";
 import { Client } from "./client/client.ts";
-import { ClientServers, type ClientServersOptions } from "./client/servers.ts";
+import { ClientServers } from "./client/servers.ts";
 import { createGossipPool } from "./members/pool.ts";
 import type { Role, RoleOptions } from "./role.ts";
+import type { ServerNetwork } from "./server/assemble.ts";
 import { createListener } from "./server/listener.ts";
 
-export interface Network {
-  readonly createRpcClient: (options: RpcClientOptions) => RpcClient;
-  readonly createClientServers: (options: ClientServersOptions) => ClientServers;
+export interface Network extends ServerNetwork {
   readonly createClient: (options: RoleOptions) => Role;
   readonly createPool: typeof createGossipPool;
-  readonly createListener: typeof createListener;
 }
 
 export const network: Network = {

@@ -17,22 +17,40 @@ import { decodeIntention, encodeIntention } from "../endpoints/wire/intention.ts
 import { packed, Unpacker, unpackedArgs } from "../rpc/packed.ts";
 import type { JsonObject } from "../types/json.ts";
 import { sameData } from "../types/same.ts";
-import { additionalRows, additions, type ConsulRecord, recordType, type Translation, withoutNulls } from "./consul-records.ts";
+import {
+  additionalRows,
+  additions,
+  type ConsulRecord,
+  recordType,
+  type Row,
+  type Translation,
+  withoutNulls,
+} from "./consul-records.ts";
 
 /** The kinds that Proconsul keeps, and Consul 1.8 does not know. */
-const laterKinds: ReadonlySet<string> = new Set(["mesh", "jwt-provider", intentionsKind]);
+const laterKinds: ReadonlySet<string> = new Set(["mesh", "jwt-provider"]);
+
+/** Returns "KIND/NAME" if the row needs a config entry that Consul 1.8 crashes on. */
+export function laterEntryOf([table, row]: Row): string | undefined {
+  if (table === "configEntries") {
+    const { Kind, Name } = (row as ConfigEntryRecord).entry;
+    return laterKinds.has(Kind) ? `${Kind}/${Name}` : undefined;
+  }
+  if (table !== "intentions") return undefined;
+  const { permissions, jwt, source, destination } = row as IntentionRecord;
+  return permissions.length > 0 || jwt || source.remote ? `${intentionsKind}/${destination.name}` : undefined;
+}
 
 /** Throws `Malformed` for an entry that cannot be read. Its loss might widen a right. */
 export function entryRows(value: Value): Translation {
   const kind = textOf(new Unpacker(value).next(), "the kind");
   if (!Object.hasOwn(entryShapes, kind)) return { lost: `config entries of the kind ${kind}` };
   const request = new Fields(unpackedArgs(value));
-  const later = laterKinds.has(kind) ? { laterKind: kind } : {};
-  if (request.flag(additions)) return later;
+  if (request.flag(additions)) return {};
   const record = requestedEntry(request);
   const { entry, ...indexes } = record;
-  if (entry.Kind !== intentionsKind) return { ...later, rows: [["configEntries", record]] };
-  return { ...later, rows: intentionsOf(entry).map((row) => ["intentions", { ...row, ...indexes }]) };
+  if (entry.Kind !== intentionsKind) return { rows: [["configEntries", record]] };
+  return { rows: intentionsOf(entry).map((row) => ["intentions", { ...row, ...indexes }]) };
 }
 
 export function intentionRows(fields: Fields): Translation {
@@ -51,10 +69,7 @@ export function* entryRecords(
   }
   yield* additionalRows("intentions", intentions);
   const fitsConsul18 =
-    !entries.some(({ entry }) => laterKinds.has(entry.Kind)) &&
-    !intentions.some(
-      ({ permissions, jwt, source }) => permissions.length > 0 || jwt !== undefined || source.remote !== undefined,
-    );
+    !entries.some((row) => laterEntryOf(["configEntries", row])) && !intentions.some((row) => laterEntryOf(["intentions", row]));
   if (fitsConsul18) {
     for (const row of intentions) yield [recordType.intention, { ...encodeIntention(legacyView(row) ?? row), [additions]: true }];
     return;

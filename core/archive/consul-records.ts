@@ -28,8 +28,6 @@ export interface Translation {
   readonly rows?: readonly Row[];
   /** Names, in the plural, what Proconsul cannot honour of it. */
   readonly lost?: string;
-  /** The kind of a config entry that Consul 1.8 does not know. */
-  readonly laterKind?: string;
 }
 
 export const recordType = {

@@ -91,8 +91,6 @@ export interface StateSurvey {
   readonly firstRows: readonly Row[];
   /** The names of what Proconsul cannot honour, such as "peerings", with the number of records. */
   readonly leftBehind: ReadonlyMap<string, number>;
-  /** The kinds of config entries in the state that Consul 1.8 does not know. */
-  readonly laterKinds: ReadonlySet<string>;
 }
 
 /** The first bytes of the state: a msgpack map with the single key LastIndex. */
@@ -124,11 +122,9 @@ export async function surveyState(source: ByteSource): Promise<StateSurvey> {
     const counted = leftBehind.has(name) || leftBehind.size < namesMax ? name : "other records";
     leftBehind.set(counted, (leftBehind.get(counted) ?? 0) + 1);
   };
-  const laterKinds = new Set<string>();
   const examine = (type: number, value: Value): true => {
-    const { rows = [], lost, laterKind } = translate(type, value);
+    const { rows = [], lost } = translate(type, value);
     if (lost !== undefined) leave(lost);
-    if (laterKind !== undefined) laterKinds.add(laterKind);
     if (caTypes.has(type)) authority.add(type, keep(value));
     for (const row of rows) {
       const index = (row[1] as { readonly modifyIndex?: LogIndex } | null)?.modifyIndex ?? 0;
@@ -154,7 +150,7 @@ export async function surveyState(source: ByteSource): Promise<StateSurvey> {
     raise(topics.ca, ca.modifyIndex);
     lastIndex = Math.max(lastIndex, ca.modifyIndex);
   }
-  return { lastIndex, kvIndex, indexes, firstRows, leftBehind, laterKinds };
+  return { lastIndex, kvIndex, indexes, firstRows, leftBehind };
 }
 
 /**

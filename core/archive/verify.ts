@@ -8,6 +8,7 @@ import type { Compression } from "../ports/compression.ts";
 import type { Crypto } from "../ports/mod.ts";
 import { type Bytes, concat, text } from "../types/bytes.ts";
 import { rejected } from "../types/errors.ts";
+import { laterEntryOf } from "./consul-entries.ts";
 import type { Row } from "./consul-records.ts";
 import { type ArchiveMeta, decompressed, readArchive, stateBytesMax } from "./format.ts";
 import { Pipe } from "./pipe.ts";
@@ -74,19 +75,28 @@ export async function readRows<Result>(
   return (await readState(crypto, archive(), (source) => consume(frames(source)))).result;
 }
 
-/** Applies the checks of a restore to every row, without a server. Throws what a restore would. */
+/**
+ * Applies the checks of a restore to every row, without a server. Throws what a restore would.
+ * Returns the config entries that Consul 1.8 crashes on, as "KIND/NAME".
+ */
 export async function checkRows(
   crypto: Crypto,
   archive: ArchiveSource,
   { survey, refusal }: VerifiedArchive,
-  onRow?: (row: Row) => void,
-): Promise<void> {
+  visit?: (row: Row) => void,
+): Promise<readonly string[]> {
   if (refusal !== undefined) throw refusal;
+  const entries: Row[] = [];
+  const onRow = (row: Row): void => {
+    visit?.(row);
+    if (row[0] === "configEntries" || row[0] === "intentions") entries.push(row);
+  };
   await readRows(crypto, archive, { survey, onRow }, async (frames) => {
     const reader = new SnapshotReader(new Tables(new Watches()), "check-only");
     for await (const frame of frames) reader.push(frame);
     reader.finish();
   });
+  return [...new Set(entries.flatMap((row) => laterEntryOf(row) ?? []))];
 }
 
 async function surveyAny(source: ByteSource): Promise<StateSurvey | undefined> {

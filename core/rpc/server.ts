@@ -420,7 +420,10 @@ class Server implements RpcServer {
 }
 
 const refusals: ReadonlyMap<number, string> = new Map([
-  [firstByte.raft, "refused a Raft connection: servers of this kind and Consul's own cannot share a Raft cluster"],
+  [
+    firstByte.raft,
+    "refused a Raft connection: Proconsul's and Consul's servers cannot share a Raft cluster. See docs/guides/moving.md",
+  ],
   [firstByte.multiplex, "refused a connection: this multiplexing is no longer supported"],
   [firstByte.snapshot, "refused a snapshot connection: snapshots over this port are not supported"],
   [firstByte.gossip, "refused a connection: gossip over the RPC port is not supported"],

@@ -4,7 +4,7 @@
  * tries to take a lock that is held, and resolves a service.
  */
 import { Resolver } from "node:dns/promises";
-import { renameSync } from "node:fs";
+import { mkdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
@@ -177,6 +177,7 @@ describe("the servers of a Consul cluster under load", { skip }, () => {
   it("move to Proconsul: nothing acknowledged is lost, and no answer is wrong", async () => {
     const file = join(folder, "moving.snap");
     await stopAndSave(consul, servers, file, "raft.consul");
+    await assert.rejects(start(consulPath, "s1", 1, ["-server"]), /earlier log in raft\.consul/);
     servers = await startServers(consulPath, `-restore=${file}`);
     await expectUndisturbed("there");
   });
@@ -190,5 +191,17 @@ describe("the servers of a Consul cluster under load", { skip }, () => {
       assert.equal(code, 0, stderr);
     servers = await startServers(consul);
     await expectUndisturbed("back");
+  });
+
+  it("refuse the mistakes of a move back", async () => {
+    const back = (dataDir: string, file: string) =>
+      run(consulPath, ["migrate", "back", `-data-dir=${dataDir}`, join(folder, file)]);
+    assert.match((await back(join(folder, "s1"), "moving.snap")).stderr, /was saved by Consul/);
+    assert.match((await back(join(folder, "s1"), "back.snap")).stderr, /raft exists\. Stop the server/);
+    assert.match((await back(join(folder, "app"), "back.snap")).stderr, /is not among the servers/);
+    assert.match((await back(folder, "back.snap")).stderr, /is not the data directory of an agent/);
+    mkdirSync(join(folder, "forgotten"));
+    renameSync(join(folder, "s1/raft.proconsul"), join(folder, "forgotten/raft"));
+    await assert.rejects(start(consul, "forgotten", 8, ["-server"]), /raft\.db: is a directory/);
   });
 });

@@ -129,7 +129,7 @@ describe("a cluster of the original Consul", { skip }, () => {
 
     // A server that started empty in the old directory would look as if all data were lost, so ours
     // refuses.
-    await assert.rejects(startServer(undefined, "server"), /holds a log of the original Consul \(raft\/raft\.db\)/);
+    await assert.rejects(startServer(undefined, "server"), /holds a log of Consul in its folder raft/);
     server = await startServer(undefined, "ours");
     assert.equal((await server.consul(["snapshot", "restore", snapshot])).stdout, "Restored snapshot\n");
     for (const path of paths)

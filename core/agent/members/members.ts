@@ -78,6 +78,8 @@ export class Members {
   readonly #ports: { server: number; lan: number; wan: number };
   /** The Lamport time of user events if there is no pool. */
   #aloneTime = 1;
+  /** Tags of a server that do not follow from its configuration. */
+  #ownTags: StringMap = {};
 
   constructor(options: MembersOptions) {
     this.#options = options;
@@ -90,8 +92,9 @@ export class Members {
    * `serverPort` is the port on which other agents reach this server. Rejects with `config-invalid`
    * or `address-in-use`.
    */
-  async start(events: MemberEvents, serverPort?: number): Promise<void> {
+  async start(events: MemberEvents, serverPort?: number, ownTags: StringMap = {}): Promise<void> {
     const { config, createPool, logger } = this.#options;
+    this.#ownTags = ownTags;
     this.#events = events;
     if (serverPort !== undefined) this.#ports.server = serverPort;
     if (createPool === undefined) return;
@@ -275,7 +278,7 @@ export class Members {
   #tags(kind: PoolKind): StringMap {
     const { config, nodeId } = this.#options;
     if (!config.server) return clientTags(config, nodeId);
-    return serverTags(config, nodeId, kind, { server: this.#ports.server, serfWan: this.#ports.wan });
+    return { ...serverTags(config, nodeId, kind, { server: this.#ports.server, serfWan: this.#ports.wan }), ...this.#ownTags };
   }
 
   #alone(kind: PoolKind): Member {

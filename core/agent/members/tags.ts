@@ -37,7 +37,6 @@ export function serverTags(config: AgentConfig, nodeId: string, pool: "lan" | "w
     ...(config.tls.rpc.caFile || config.tls.rpc.caPath ? { use_tls: "1" } : {}),
     ...(config.bootstrap ? { bootstrap: "1" } : {}),
     ...(config.bootstrapExpect > 1 ? { expect: String(config.bootstrapExpect) } : {}),
-    ...(config.restore === "" ? {} : { restore: "1" }),
     ...(config.readReplica ? { read_replica: "1", nonvoter: "1" } : {}),
   };
 }

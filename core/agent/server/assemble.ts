@@ -23,7 +23,6 @@ import { KeyringOperations } from "../members/keyring.ts";
 import { Members } from "../members/members.ts";
 import { AutopilotOperations } from "./autopilot.ts";
 import { serverCluster } from "./cluster.ts";
-import type { Network } from "../network.ts";
 import { Datacenters, type DatacentersOptions } from "./datacenters.ts";
 import { InitialRestore } from "./initial-restore.ts";
 import { RaftNode } from "./raft/raft-node.ts";
@@ -35,13 +34,23 @@ import { ServerStore, queryCacheOf } from "./store.ts";
 import { StoreMetrics } from "./raft/store-metrics.ts";
 import { leaderRoutines } from "../../plugin/server.ts";
 import { fromBindAddress } from "../../ports/streams.ts";
+import type { RpcClient, RpcClientOptions } from "../../rpc/client.ts";
+import type { ClientServers, ClientServersOptions } from "../client/servers.ts";
+import type { createListener } from "./listener.ts";
+
+/** The parts with which a server talks to other agents. A bundle for the edge has none of them. */
+export interface ServerNetwork {
+  readonly createListener: typeof createListener;
+  readonly createRpcClient: (options: RpcClientOptions) => RpcClient;
+  readonly createClientServers: (options: ClientServersOptions) => ClientServers;
+}
 
 export type ServerComponents = Consensus & Stores & Leadership & ReturnType<typeof createApis>;
 type Consensus = ReturnType<typeof createConsensus>;
 type Stores = ReturnType<typeof createStores>;
 type Leadership = ReturnType<typeof createLeadership>;
 
-export function assembleServer(options: RoleOptions, logger: Logger, network: Network | undefined): ServerComponents {
+export function assembleServer(options: RoleOptions, logger: Logger, network: ServerNetwork | undefined): ServerComponents {
   const consensus = createConsensus(options, logger, network);
   const stores = createStores(options, logger, consensus);
   const leadership = createLeadership(options, logger, consensus, stores);
@@ -49,7 +58,7 @@ export function assembleServer(options: RoleOptions, logger: Logger, network: Ne
 }
 
 /** Gossip, the connections to other servers, Raft and its state machine. */
-function createConsensus(options: RoleOptions, logger: Logger, network: Network | undefined) {
+function createConsensus(options: RoleOptions, logger: Logger, network: ServerNetwork | undefined) {
   const { runtime, storage, tls, config, currentConfig, nodeId, createPool, onCall } = options;
   const { clock, crypto, metrics, random, memory } = runtime;
   const { datacenter } = config;
@@ -136,7 +145,16 @@ function createLeadership(options: RoleOptions, logger: Logger, consensus: Conse
   const autopilot = new Autopilot({ ...shared, members, peers, requests });
   const health = new HealthWatch({ ...shared, metrics, calls });
   const archives = new Archives({ clock, crypto, logger, catalog, store, raft, onRestored: onFullSyncNeeded });
-  const initialRestore = new InitialRestore({ runtime, config, logger, catalog, members, raft, archives });
+  const initialRestore = new InitialRestore({
+    runtime,
+    files: options.storage.files,
+    config,
+    logger,
+    catalog,
+    members,
+    raft,
+    archives,
+  });
   const leader = new Leader({
     clock,
     logger,

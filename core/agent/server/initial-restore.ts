@@ -6,30 +6,37 @@
  * it fails, the catalog is still new, and the next leader starts again. A cluster that has state
  * never restores, so the flag may stay in a unit file.
  *
- * A server with a file announces that in a tag. A leader without one hands over to such a server.
+ * A server with a file announces its digest in a tag. A leader without one hands over to such a server.
  * Tags do not survive a restart, but an unfinished restore in the log does, and has the same
  * effect.
  */
 import type { Archives } from "../../archive/archive.ts";
-import { type ArchiveSource, archiveIn, checkRows, requireRestorable, verifyArchive } from "../../archive/verify.ts";
+import { archiveIn, checkRows, requireRestorable, verifyArchive } from "../../archive/verify.ts";
 import { archiveBytesMax } from "../../archive/format.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command } from "../../catalog/model/commands.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import type { Logger, Runtime } from "../../ports/mod.ts";
+import type { Compression } from "../../ports/compression.ts";
+import type { FileStore, Logger, Runtime } from "../../ports/mod.ts";
+import { type Bytes, toHex } from "../../types/bytes.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import type { StringMap } from "../../types/json.ts";
 import type { Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
+import { isFirstStart, keepConsulOut } from "./raft/foreign-log.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 import { readTimeout } from "./read-barrier.ts";
 
 /** How long the agents in the snapshot have to find the new servers. They try every 30 seconds. */
 const rejoinTimeout: Millis = 300_000;
+/** The tag has this many hexadecimal digits of the file's SHA-256. */
+const digestLength = 12;
 
 export interface InitialRestoreOptions {
   readonly runtime: Pick<Runtime, "clock" | "crypto" | "compression" | "host" | "name">;
   readonly config: Pick<AgentConfig, "restore" | "restorePartial" | "datacenter">;
+  readonly files: FileStore;
   readonly logger: Logger;
   readonly catalog: Pick<Catalog, "isNew" | "restoringId">;
   readonly members: Pick<Members, "members">;
@@ -51,16 +58,32 @@ export class InitialRestore {
     return this.#options.config.restore !== "" || this.#options.catalog.isNew;
   }
 
-  /** Called before a server without data starts Raft. Rejects with `config-invalid`. */
-  async checkFile(): Promise<void> {
-    const { config, runtime } = this.#options;
-    if (config.restore === "") return;
+  /**
+   * Called before the server joins or writes anything. Returns its tags for gossip. Rejects with
+   * `config-invalid` if it would begin with a file that it cannot restore, or by mistake without one.
+   */
+  async prepare(): Promise<StringMap> {
+    const { config, runtime, files, logger } = this.#options;
+    const isFirst = await isFirstStart(files, config.restore !== "");
+    if (config.restore === "") return {};
+    if (!isFirst)
+      logger.log(
+        "warn",
+        "-restore has no effect once the cluster has state. To begin again, stop all servers, and move their folder raft away",
+      );
     try {
-      const archive = await this.#open();
-      const verified = await verifyArchive(runtime.crypto, archive);
-      requireRestorable(verified, config.restorePartial, "-restore-partial");
-      await checkRows(runtime.crypto, archive, verified);
+      const file = await this.#read();
+      if (isFirst) {
+        const archive = archiveIn(file.content, file.compression);
+        const verified = await verifyArchive(runtime.crypto, archive);
+        requireRestorable(verified, config.restorePartial, "-restore-partial");
+        await checkRows(runtime.crypto, archive, verified);
+        await keepConsulOut(files);
+      }
+      return { restore: toHex(runtime.crypto.sha256().update(file.content).digest()).slice(0, digestLength) };
     } catch (cause) {
+      // The operator may delete the file once it is restored.
+      if (!isFirst) return {};
       throw new AgentError("config-invalid", { message: `-restore ${config.restore}: ${messageOf(cause)}`, cause });
     }
   }
@@ -72,15 +95,18 @@ export class InitialRestore {
     const { config, logger, catalog, members, raft, archives } = this.#options;
     const holders = members
       .members("lan")
-      .filter((member) => member.tags["restore"] === "1" && member.status !== "left" && serverOf(member, config.datacenter));
-    if (config.restore === "" && !catalog.isNew) return;
+      .filter((member) => "restore" in member.tags && member.status !== "left" && serverOf(member, config.datacenter));
     // After a restart, the catalog looks new until the log is applied.
     await raft.whenApplied(await raft.readIndex(), readTimeout);
     if (!catalog.isNew) {
       if (config.restore !== "") logger.log("info", "the cluster has state already; not restoring", { file: config.restore });
+    } else if (new Set(holders.map(({ tags }) => tags["restore"])).size > 1) {
+      const files = holders.map(({ name, tags }) => `${name} has ${tags["restore"]}`).join(", ");
+      throw new Error(`the servers have different files for -restore (by SHA-256, ${files}). Restart them with the same one`);
     } else if (config.restore !== "") {
+      const { content, compression } = await this.#read();
       // This server may lose its leadership meanwhile, and its successor may finish first.
-      await archives.restore(await this.#open(), { partial: config.restorePartial, onlyIfNew: true });
+      await archives.restore(archiveIn(content, compression), { partial: config.restorePartial, onlyIfNew: true });
     } else if (holders.length > 0 || catalog.restoringId !== undefined) {
       const holder = holders.find(({ status }) => status === "alive");
       if (holder !== undefined) await raft.transferLeadership(holder.tags["id"]);
@@ -104,11 +130,11 @@ export class InitialRestore {
     return this.#options.runtime.clock.monotonic() < this.#rejoinDeadline;
   }
 
-  async #open(): Promise<ArchiveSource> {
+  async #read(): Promise<{ readonly content: Bytes; readonly compression: Compression }> {
     const { runtime, config } = this.#options;
     const { host, compression } = runtime;
     if (host === undefined || compression === undefined) throw new Error(`the runtime "${runtime.name}" cannot read files`);
     if (((await host.stat(config.restore))?.size ?? 0) > archiveBytesMax) throw new Error(`it exceeds ${archiveBytesMax} bytes`);
-    return archiveIn(await host.readFile(config.restore), compression);
+    return { content: await host.readFile(config.restore), compression };
   }
 }

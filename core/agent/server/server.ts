@@ -26,13 +26,12 @@ import { serverOf } from "../members/servers.ts";
 import type { AutopilotOperations } from "./autopilot.ts";
 import { serverGauges } from "./gauges.ts";
 import { leaveFault } from "./leave.ts";
-import type { Network } from "../network.ts";
 import { serverStats } from "./stats.ts";
 import type { ServerContext } from "../../plugin/rpc.ts";
 import { queryPrerequisites, rpcMethods, serverProtocols } from "../../plugin/server.ts";
 import type { RpcServer } from "../../rpc/server.ts";
 import { ServerRpc } from "./rpc.ts";
-import { assembleServer, type ServerComponents } from "./assemble.ts";
+import { assembleServer, type ServerComponents, type ServerNetwork } from "./assemble.ts";
 import { encode } from "../../codec/cbor.ts";
 import { decodeRequest } from "./peer-requests.ts";
 
@@ -51,7 +50,7 @@ export class Server implements Role {
   readonly #logger: Logger;
   readonly #components: ServerComponents;
   readonly #emitGauges: () => void;
-  readonly #network: Network | undefined;
+  readonly #network: ServerNetwork | undefined;
   #listener: RpcServer | undefined;
   #hadLeader = false;
   #isLeaving = false;
@@ -59,7 +58,7 @@ export class Server implements Role {
   #established: Promise<void> = Promise.resolve();
 
   /** Without `network`, the server is alone. */
-  constructor(options: RoleOptions, network: Network | undefined) {
+  constructor(options: RoleOptions, network: ServerNetwork | undefined) {
     this.#network = network;
     const logger = options.logger.child("server");
     const components = assembleServer(options, logger, network);
@@ -94,6 +93,7 @@ export class Server implements Role {
   async start(): Promise<void> {
     const { bootstrap, peers, raft, members, datacenters, initialRestore } = this.#components;
     this.#addExtensions();
+    const tags = await initialRestore.prepare();
     await bootstrap.load();
     peers.start({
       onMessage: (from, message) => raft.receive(from, message),
@@ -115,9 +115,9 @@ export class Server implements Role {
         onNewLeader: () => {}, // Raft reports it
       },
       port,
+      tags,
     );
     await raft.start(members.serverAddress(), {
-      onFirstStart: () => initialRestore.checkFile(),
       onLeading: (leading) => this.#onLeading(leading),
       onLeader: (leader) => this.#onLeader(leader),
       onConfiguration: () => this.#connectServers(),

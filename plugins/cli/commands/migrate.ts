@@ -12,7 +12,7 @@ import type { CliContext } from "../context.ts";
 import { textFlag } from "../flags.ts";
 import { Crc64 } from "../migrate/crc64.ts";
 import { Inventory, report } from "../migrate/report.ts";
-import { fileArgument, ownerOnly, readSnapshotFile, verifySnapshot, warnOfLaterKinds } from "./snapshot.ts";
+import { fileArgument, ownerOnly, readSnapshotFile, verifySnapshot, warnOfLaterEntries } from "./snapshot.ts";
 
 const check = defineCommand({
   usage: "consul migrate check [options]",
@@ -31,18 +31,18 @@ not, and with 1 if the cluster cannot be read.`,
     const api = await openApi(call);
     const failed = "Error reading the cluster";
     const { body } = await orFail(
-      failed,
+      "Error fetching a snapshot, which needs acl:write if ACLs are on",
       api.request({ method: "GET", path: "/v1/snapshot", responseBytesMax: archiveBytesMax }),
     );
     const archive = archiveIn(body, compression);
     const verified = await orFail(failed, verifyArchive(crypto, archive));
     const inventory = new Inventory();
-    const refusal = await checkRows(crypto, archive, verified, (row) => inventory.add(row)).catch(messageOf);
+    const refusal = await checkRows(crypto, archive, verified, (row) => inventory.add(row)).then(() => undefined, messageOf);
     const self = await orFail(failed, api.getJson("/v1/agent/self"));
     const members = await orFail(failed, api.getJson("/v1/agent/members"));
     const datacenters = await orFail(failed, api.getJson("/v1/catalog/datacenters"));
     const leftBehind = verified.survey?.leftBehind ?? new Map();
-    const { lines, movesWhole } = report({ inventory, leftBehind, refusal: refusal ?? undefined, self, members, datacenters });
+    const { lines, movesWhole } = report({ inventory, leftBehind, refusal, self, members, datacenters });
     say(context, lines.join("\n"));
     return movesWhole ? 0 : 2;
   },
@@ -64,12 +64,12 @@ Unlike "consul snapshot restore", this leaves no moment in which Consul answers 
     if (!dataDir) throw new CommandError("Missing -data-dir, the data directory of the server");
     const content = await readSnapshotFile(context, fileArgument(args));
     const verified = await orFail("Error verifying snapshot", verifySnapshot(context, content));
-    if (verified.survey === undefined && verified.refusal === undefined)
+    if (verified.meta.release === undefined)
       throw new CommandError(
-        "Consul cannot read a snapshot of an earlier release of Proconsul. Upgrade the servers, and save again",
+        "This snapshot was saved by Consul, or by an earlier release of Proconsul. It lacks what was written since. Save a new one",
       );
     await requirePrepared(context, dataDir, verified.meta.servers);
-    warnOfLaterKinds(context, verified);
+    warnOfLaterEntries(context, verified);
     // Consul's servers start without a term, so their first entries have the term 1. A snapshot of
     // a higher term would look newer than those entries in an election.
     const meta = { ...verified.meta, term: 1, id: `1-${verified.meta.index}-0` };
@@ -90,7 +90,8 @@ Unlike "consul snapshot restore", this leaves no moment in which Consul answers 
       await host.renameFile(`${folder}/meta.tmp`, `${folder}/meta.json`);
     };
     await orFail(`Error writing ${dataDir}/raft; remove that folder before you try again`, unpack());
-    say(context, `Consul will start on ${dataDir} with the state at index ${meta.index}, and with these servers:`);
+    const saved = new Date(Number(verified.meta.id.split("-")[2])).toUTCString();
+    say(context, `Prepared ${dataDir} for Consul, with the state of ${saved} (index ${meta.index}) and these servers:`);
     for (const { id, address } of meta.servers) say(context, `  ${id}  ${address}`);
     return 0;
   },
@@ -105,7 +106,8 @@ async function requirePrepared(
 ): Promise<void> {
   const exists = async (name: string) =>
     (await orFail("Error reading the data directory", host.stat(dataDir + name))) !== undefined;
-  if (!(await exists(""))) throw new CommandError(`There is no data directory ${dataDir}`);
+  if (!(await exists("/node-id")) && !(await exists("/serf")))
+    throw new CommandError(`${dataDir} is not the data directory of an agent: it has neither node-id nor serf`);
   if (await exists("/raft"))
     throw new CommandError(`${dataDir}/raft exists. Stop the server, and move that folder away, for example to raft.proconsul`);
   // Without this file, the ID is in the server's configuration.

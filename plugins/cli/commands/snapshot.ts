@@ -1,12 +1,12 @@
 /** `consul snapshot`: saves, inspects and restores the servers' state. */
-import { archiveBytesMax } from "../../../core/archive/format.ts";
+import { archiveBytesMax, type ArchiveMeta } from "../../../core/archive/format.ts";
 import { type Bytes, toHex } from "../../../core/types/bytes.ts";
 import { openApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { CommandError, complain, defineCommand, orFail, say } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { isStream } from "../output-path.ts";
-import { archiveIn, checkRows, type VerifiedArchive, verifyArchive } from "../../../core/archive/verify.ts";
+import { archiveIn, checkRows, verifyArchive } from "../../../core/archive/verify.ts";
 import { switchFlag } from "../flags.ts";
 
 /** Only the owner may read the file, because it contains all data. */
@@ -40,7 +40,7 @@ The leader answers, so that nothing acknowledged is missing; with -stale any ser
     );
     if (!(await isStream(host, file))) await replaceFile(context, file, body);
     else {
-      warnOfLaterKinds(context, await orFail("Error verifying snapshot", verifySnapshot(context, body)));
+      warnOfLaterEntries(context, await orFail("Error verifying snapshot", verifySnapshot(context, body)));
       if (file === standardOutput) host.stdout(body);
       else await orFail("Error writing snapshot", host.writeFile(file, body));
     }
@@ -66,7 +66,7 @@ async function replaceFile(context: CliContext, file: string, content: Bytes): P
       readSnapshotFile(context, unverified).then((saved) => verifySnapshot(context, saved)),
     );
     await orFail(`Error renaming ${JSON.stringify(unverified)} to ${JSON.stringify(file)}`, host.renameFile(unverified, file));
-    warnOfLaterKinds(context, verified);
+    warnOfLaterEntries(context, verified);
   } catch (error) {
     await host.removeFile(unverified).catch(() => {});
     throw error;
@@ -87,7 +87,7 @@ agent. Snapshots of the original Consul can be inspected as well.`,
     const content = await readSnapshotFile(context, file);
     const verified = await orFail("Error verifying snapshot", verifySnapshot(context, content));
     const { meta } = verified;
-    warnOfLaterKinds(context, verified);
+    warnOfLaterEntries(context, verified);
     const rows: readonly (readonly [string, string | number])[] = [
       ["ID", meta.id],
       ["Size", meta.size],
@@ -151,17 +151,25 @@ export async function readSnapshotFile(context: CliContext, file: string): Promi
  * is corrupt. Of a file that Consul wrote, only the checksums count: it is a good backup of Consul,
  * even if Proconsul cannot restore it.
  */
-export async function verifySnapshot({ crypto, compression }: CliContext, file: Bytes): Promise<VerifiedArchive> {
+export async function verifySnapshot({ crypto, compression }: CliContext, file: Bytes): Promise<CheckedSnapshot> {
   const archive = archiveIn(file, compression);
   const verified = await verifyArchive(crypto, archive);
   const isOfEarlierRelease = verified.survey === undefined && verified.refusal === undefined;
-  if (isOfEarlierRelease || verified.meta.release !== undefined) await checkRows(crypto, archive, verified);
-  return verified;
+  const isOurs = isOfEarlierRelease || verified.meta.release !== undefined;
+  return { meta: verified.meta, laterEntries: isOurs ? await checkRows(crypto, archive, verified) : [] };
 }
 
-/** Consul 1.8 stops for good if it is given a kind that it does not know. */
-export function warnOfLaterKinds(context: CliContext, { meta, survey }: VerifiedArchive): void {
-  if (meta.release === undefined || survey === undefined || survey.laterKinds.size === 0) return;
-  const kinds = [...survey.laterKinds].join(", ");
-  complain(context, `Note: this snapshot has config entries that Consul 1.8 crashes on (${kinds}). Consul 1.21 restores it.`);
+interface CheckedSnapshot {
+  readonly meta: ArchiveMeta;
+  /** The config entries that Consul 1.8 crashes on, as "KIND/NAME". */
+  readonly laterEntries: readonly string[];
+}
+
+/** The note lists at most so many entries. */
+const entriesShownMax = 20;
+
+export function warnOfLaterEntries(context: CliContext, { laterEntries }: CheckedSnapshot): void {
+  if (laterEntries.length === 0) return;
+  const names = laterEntries.slice(0, entriesShownMax).join(", ") + (laterEntries.length > entriesShownMax ? ", …" : "");
+  complain(context, `Note: do not give this snapshot to Consul 1.8, which crashes on these config entries: ${names}`);
 }

@@ -68,7 +68,7 @@ export function report(findings: Findings): { readonly lines: readonly string[];
         : unsupported.length > 0
           ? "The data moves, but not everything will work."
           : "Everything moves.";
-  const advice = "Proconsul's servers supply Envoy, but its client agents do not: keep Consul's agent where Envoy runs.";
+  const advice = "Where these are Envoy and not the built-in proxy, keep Consul's client agent. The servers can move.";
   const lines = [
     ...section("Agents", agentVersions(findings)),
     ...section("Will move", moving),

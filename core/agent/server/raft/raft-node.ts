@@ -28,7 +28,7 @@ import {
 } from "../../../raft/messages.ts";
 import { commandBytesMax, cut, wholeBytesMax } from "../../../raft/pieces.ts";
 import type { RaftMachine } from "../../../raft/raft.ts";
-import { isUntouched, type StoredState } from "../../../raft/recovery.ts";
+import type { StoredState } from "../../../raft/recovery.ts";
 import type { RaftStatus } from "../../../raft/status.ts";
 import { decodeMessage, encodeMessage } from "../../../raft/wire.ts";
 import { Turns } from "../../../time/turns.ts";
@@ -37,7 +37,7 @@ import { AgentError, noLeader, rejected } from "../../../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../../types/ids.ts";
 import type { Identities } from "../../leader/identities.ts";
 import { refusalForOlder, withLatestRules } from "./version-check.ts";
-import { recover, refuseForeignLog } from "./recovery.ts";
+import { recover } from "./recovery.ts";
 import { ElectionLog } from "./election-log.ts";
 import { encodeCommand, type StateMachine } from "./fsm.ts";
 
@@ -65,8 +65,6 @@ export interface RaftNodeOptions {
 }
 
 export interface RaftNodeEvents {
-  /** Awaited if this server has no data, before it writes any. A rejection ends the start. */
-  readonly onFirstStart: () => Promise<void>;
   /** Called when this server begins or ceases to lead. */
   readonly onLeading: (leading: boolean) => void;
   /** Called when another server leads, or none. */
@@ -102,7 +100,7 @@ export class RaftNode {
   async start(address: Address, events: RaftNodeEvents): Promise<void> {
     const { runtime, storage, nodeId, peers, state } = this.#options;
     const at = formatAddress(address);
-    const machine = await this.#load(at, events);
+    const machine = await this.#load(at);
     this.#machine = machine;
     const log = new ElectionLog(this.#logger, { id: nodeId, address: at }, () => this.servers());
     this.#driver = new RaftDriver({
@@ -378,7 +376,7 @@ export class RaftNode {
     return this.#driver;
   }
 
-  async #load(address: string, events: RaftNodeEvents): Promise<RaftMachine> {
+  async #load(address: string): Promise<RaftMachine> {
     const { runtime, storage, config, nodeId, sockets, logger, state } = this.#options;
     const isAlone = config.bootstrap || config.devMode || !sockets;
     if (isAlone && config.readReplica)
@@ -392,11 +390,7 @@ export class RaftNode {
       limits: limitsOf(config, this.#options.logBytesMax),
       ...(isAlone ? { bootstrap: { servers: [{ id: nodeId, address, voter: true }] } } : {}),
       now: runtime.clock.monotonic(),
-      recover: async (held: StoredState) => {
-        if (config.dataDir !== undefined) await refuseForeignLog(storage.files, held);
-        if (isUntouched(held)) await events.onFirstStart();
-        return config.dataDir === undefined ? undefined : recover({ files: storage.files, logger }, held);
-      },
+      ...(config.dataDir !== undefined && { recover: (held: StoredState) => recover({ files: storage.files, logger }, held) }),
     }).catch(startFailed);
     if (snapshot !== undefined) {
       await state.restore(storage.snapshots.read(snapshot));

@@ -109,13 +109,3 @@ async function keptRecovery(files: FileStore, held: StoredState): Promise<Recove
   await files.delete(recoveredName);
   return undefined;
 }
-
-const foreignLog = "raft/raft.db";
-
-/** Rejects with `config-invalid` if the data directory holds only a log of the original Consul. */
-export async function refuseForeignLog(files: Pick<FileStore, "list">, held: StoredState): Promise<void> {
-  if (!isUntouched(held) || !(await files.list(foreignLog)).includes(foreignLog)) return;
-  throw new AgentError("config-invalid", {
-    message: `the data directory holds a log of the original Consul (${foreignLog}), which cannot be read here. Save a snapshot with the original, move the folder raft away, and start with -restore FILE: docs/guides/moving.md`,
-  });
-}

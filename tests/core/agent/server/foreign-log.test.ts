@@ -1,17 +1,35 @@
-/** A server refuses the data directory of the original Consul. */
+/** A server does not begin empty on a data directory that is in the middle of a move. */
 import { memoryStorage } from "../../../../adapters/shared/memory.ts";
-import { refuseForeignLog } from "../../../../core/agent/server/raft/recovery.ts";
+import { isFirstStart, keepConsulOut } from "../../../../core/agent/server/raft/foreign-log.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 
-describe("a log of the original Consul", () => {
-  const untouched = { hardState: { term: 0, votedFor: undefined }, entries: [], snapshot: undefined };
+async function directory(content: Readonly<Record<string, string>>) {
+  const { files } = memoryStorage();
+  for (const [name, value] of Object.entries(content)) await files.put(name, utf8(value));
+  return files;
+}
 
-  it("is refused where there is none of ours, and passed over beside one", async () => {
-    const { files } = memoryStorage();
-    await refuseForeignLog(files, untouched);
-    await files.put("raft/raft.db", utf8("bolt"));
-    await assert.rejects(refuseForeignLog(files, untouched), { code: "config-invalid", message: /docs\/guides\/moving\.md$/ });
-    await refuseForeignLog(files, { ...untouched, hardState: { term: 1, votedFor: undefined } });
+describe("the data directory of a server", () => {
+  it("is refused with Consul's log, in either of its stores", async () => {
+    for (const content of [{ "raft/raft.db": "bolt" }, { "raft/peers.info": "\nAs of Consul 0.7.0, …" }])
+      await assert.rejects(isFirstStart(await directory(content), true), /holds a log of Consul .* docs\/guides\/moving\.md$/);
+  });
+
+  it("is refused beside a log that was moved away, unless the server restores", async () => {
+    const files = await directory({ "raft.consul/raft.db": "bolt" });
+    await assert.rejects(isFirstStart(files, false), /earlier log in raft\.consul, .* -restore FILE/);
+    assert.equal(await isFirstStart(files, true), true);
+  });
+
+  it("is taken once a server of ours has run on it, whatever Consul has left", async () => {
+    const files = await directory({ "raft/peers.info": "ours", "raft/raft.db": "bolt", "raft.consul/raft.db": "bolt" });
+    assert.equal(await isFirstStart(files, false), false);
+  });
+
+  it("is still new after a first start that only kept Consul out", async () => {
+    const files = await directory({});
+    await keepConsulOut(files);
+    assert.equal(await isFirstStart(files, true), true);
   });
 });

@@ -2,10 +2,16 @@
 import { InitialRestore } from "../../../../core/agent/server/initial-restore.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
+import { lonelyMember } from "../../../../core/agent/members/tags.ts";
 
-function leaderOf(catalog: Catalog): InitialRestore {
+function leaderOf(catalog: Catalog, members: readonly object[] = []): InitialRestore {
   const raft = { readIndex: async () => 0, whenApplied: async () => {} };
-  return new InitialRestore({ config: { restore: "" }, catalog, members: { members: () => [] }, raft } as never);
+  return new InitialRestore({
+    config: { restore: "", datacenter: "dc1" },
+    catalog,
+    members: { members: () => members },
+    raft,
+  } as never);
 }
 
 describe("a leader that knows no server with -restore", () => {
@@ -15,5 +21,15 @@ describe("a leader that knows no server with -restore", () => {
     const catalog = new Catalog();
     catalog.apply(1, { kind: "restoreBegin", id: "r", onlyIfNew: true });
     await assert.rejects(leaderOf(catalog).run(), /one has begun, but is gone/);
+  });
+});
+
+describe("a leader whose servers have different files", () => {
+  it("restores none of them, and names them", async () => {
+    const holder = (name: string, restore: string) => ({
+      ...lonelyMember(name, "10.0.0.1", 8301, { role: "consul", dc: "dc1", id: name, port: "8300", restore }),
+    });
+    const leader = leaderOf(new Catalog(), [holder("a", "0123"), holder("b", "4567")]);
+    await assert.rejects(leader.run(), /different files for -restore \(by SHA-256, a has 0123, b has 4567\)/);
   });
 });

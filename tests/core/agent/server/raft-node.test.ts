@@ -39,7 +39,6 @@ async function follower(formats = new Map<string, number>()) {
   await group.start(
     { host: "10.0.0.1", port: 8300 },
     {
-      onFirstStart: async () => {},
       onLeading: () => {},
       onLeader: (leader) => leaders.push(leader),
       onConfiguration: () => {},

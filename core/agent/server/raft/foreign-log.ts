@@ -1,0 +1,43 @@
+/**
+ * Protects a data directory that moves between Consul and Proconsul (docs/guides/moving.md). Each
+ * program would take the other's folder `raft` for an empty one, and begin an empty cluster.
+ */
+import type { FileStore } from "../../../ports/mod.ts";
+import { text, utf8 } from "../../../types/bytes.ts";
+import { AgentError } from "../../../types/errors.ts";
+import { peersInfoName } from "./recovery.ts";
+
+/** Consul opens this path as its log, and does not start if it is a folder. */
+const consulLog = "raft/raft.db";
+const movedLog = /^raft\.(?:pro)?consul[^/]*(?=\/)/;
+
+/**
+ * Returns true if no server has run on this folder `raft`. Rejects with `config-invalid` if it is
+ * Consul's, or if a move was begun and `isRestoring` is false.
+ */
+export async function isFirstStart(files: Pick<FileStore, "get" | "list">, isRestoring: boolean): Promise<boolean> {
+  // Both programs write this file at their first start, whichever store Consul has for its log.
+  const info = await files.get(peersInfoName);
+  if (info !== undefined && !text(info).includes("As of Consul")) return false;
+  if (info !== undefined || (await files.list(consulLog)).includes(consulLog))
+    throw refusal(
+      "holds a log of Consul in its folder raft, which cannot be read here. Save a snapshot with Consul, move that folder away, and start with -restore FILE",
+    );
+  const [moved] = isRestoring ? [] : (await files.list("raft.")).flatMap((name) => movedLog.exec(name) ?? []);
+  if (moved !== undefined)
+    throw refusal(
+      `has an earlier log in ${moved}, but this server would begin without data. Start it with -restore FILE. If it is meant to begin empty, or joins a running cluster, move ${moved} out of the data directory`,
+    );
+  return true;
+}
+
+/** Makes Consul refuse this directory until the folder `raft` is moved away. */
+export function keepConsulOut(files: Pick<FileStore, "put">): Promise<void> {
+  const explanation =
+    "This is Proconsul's log. Before you start Consul here, move the folder raft away, and run consul migrate back.\n";
+  return files.put(`${consulLog}/README`, utf8(explanation));
+}
+
+function refusal(reason: string): AgentError {
+  return new AgentError("config-invalid", { message: `The data directory ${reason}. See docs/guides/moving.md` });
+}
