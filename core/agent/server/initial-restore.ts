@@ -6,9 +6,9 @@
  * it fails, the catalog is still new, and the next leader starts again. A cluster that has state
  * never restores, so the flag may stay in a unit file.
  *
- * A server with a file announces its digest in a tag. A leader without one hands over to such a server.
- * Tags do not survive a restart, but an unfinished restore in the log does, and has the same
- * effect.
+ * A server with a file announces its digest in a tag. A leader without one hands over to such a
+ * server. Tags do not survive a restart, but an unfinished restore in the log does, and has the
+ * same effect.
  */
 import type { Archives } from "../../archive/archive.ts";
 import { archiveIn, checkRows, requireRestorable, verifyArchive } from "../../archive/verify.ts";
@@ -60,7 +60,8 @@ export class InitialRestore {
 
   /**
    * Called before the server joins or writes anything. Returns its tags for gossip. Rejects with
-   * `config-invalid` if it would begin with a file that it cannot restore, or by mistake without one.
+   * `config-invalid` if it would begin with a file that it cannot restore, or by mistake without
+   * one.
    */
   async prepare(): Promise<StringMap> {
     const { config, runtime, files, logger } = this.#options;

@@ -1,4 +1,4 @@
-/** What the first leader does if it has no snapshot itself. */
+/** The first leader, if it has no snapshot itself, or if the servers have different ones. */
 import { InitialRestore } from "../../../../core/agent/server/initial-restore.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
