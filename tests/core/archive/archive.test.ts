@@ -132,7 +132,7 @@ describe("an operator's snapshot", () => {
       { kind: "kvHistorySet", prefix: "a", isEnabled: true },
       { ...set("a", "1"), now: 1000, author: "ann" } as Command,
       { ...set("a", "2"), now: 2000, author: "bob" } as Command,
-      registration({ node: "n" }),
+      registration("n"),
       {
         kind: "sessionCreate",
         session: { ...session, behavior: "release", nodeChecks: [], serviceChecks: undefined, checks: undefined },
