@@ -65,12 +65,24 @@ export function endsCovering(end: IntentionEnd): readonly IntentionEnd[] {
   return [end, endOf("*", end.namespace), endOf("*", "*")].slice(2 - exactParts(end));
 }
 
+/**
+ * Consul ignores the case of a destination. Here only a denial does, because the permission to
+ * write `DB` must not open `db`. Returns the plain denial that `row` is for another spelling.
+ */
+export function denialFor<Row extends Intention>(destination: IntentionEnd, row: Row): Row | undefined {
+  const { namespace, name } = row.destination;
+  const isRespelled =
+    namespace === destination.namespace && name !== destination.name && name.toLowerCase() === destination.name.toLowerCase();
+  return isRespelled && connectionAction(row) === "deny" ? { ...row, action: "deny", permissions: [] } : undefined;
+}
+
 /** `matched` are the intentions that apply to one of the ends, in order of precedence. */
 export function decidingFor(ends: Ends, matched: readonly Intention[]): Intention | undefined {
   const [sources, destinations] = [endsCovering(ends.source), endsCovering(ends.destination)];
   return matched.find(
-    ({ source, destination }) =>
-      sources.some((end) => sameEnd(end, source)) && destinations.some((end) => sameEnd(end, destination)),
+    (row) =>
+      sources.some((end) => sameEnd(end, row.source)) &&
+      (destinations.some((end) => sameEnd(end, row.destination)) || denialFor(ends.destination, row)),
   );
 }
 

@@ -4,6 +4,7 @@
  * destination have an ID, or none has.
  */
 import {
+  denialFor,
   type Ends,
   endOf,
   type Intention,
@@ -53,6 +54,17 @@ function holderOf(tables: Tables, { source, destination }: Ends): IntentionRecor
 export function intentionsAt(tables: Tables, side: Side, end: IntentionEnd): readonly IntentionRecord[] {
   const rows = side === "source" ? tables.intentions.by(side, ...keyParts(end)) : tables.intentions.rows(...keyParts(end));
   return rows.filter((row) => sameEnd(row[side], end));
+}
+
+/**
+ * The denials for other spellings of a destination, from all sources or from one. An intention with
+ * the exact spelling and the same source wins over them.
+ */
+export function respelledDenials(tables: Tables, destination: IntentionEnd, source?: IntentionEnd): readonly IntentionRecord[] {
+  return tables.intentions
+    .rows(...keyParts(destination), ...(source ? keyParts(source) : []))
+    .flatMap((row) => denialFor(destination, row) ?? [])
+    .filter((row) => sameEnd(row.source, source ?? row.source) && !intentionBetween(tables, { source: row.source, destination }));
 }
 
 /** True if more than `rowsMax` intentions have this end, in any spelling. */

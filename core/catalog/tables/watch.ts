@@ -38,7 +38,7 @@ export const topics = {
   entriesOf: (name: string): Topic => `entries:${name.toLowerCase()}`,
   intentions: "intentions",
   /** Has no index. The name keeps its case. */
-  intentionsTo: (name: string): Topic => `intentions:${name}`,
+  intentionsTo: (name: string): Topic => `intentions:${name.toLowerCase()}`,
   acl: (table: AclTable): Topic => `acl:${table}`,
   /** Its index is the reset index of the ACLs' bootstrap. */
   aclBootstrap: "acl-bootstrap",

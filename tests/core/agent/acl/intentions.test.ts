@@ -3,7 +3,7 @@ import type { Command } from "../../../../core/catalog/model/commands.ts";
 import type { Query } from "../../../../core/catalog/model/queries.ts";
 import { Fields } from "../../../../core/codec/fields.ts";
 import { decode, encode } from "../../../../core/codec/msgpack.ts";
-import { endOf } from "../../../../core/connect/intentions.ts";
+import { decidingFor, endOf } from "../../../../core/connect/intentions.ts";
 import { decodeIntention, encodeIntention } from "../../../../core/endpoints/wire/intention.ts";
 import { sameData } from "../../../../core/types/same.ts";
 import { intentionsPerDestinationMax } from "../../../../core/types/work-limits.ts";
@@ -54,8 +54,30 @@ describe("intentions", () => {
     assert.deepEqual(rig.catalog.evaluate({ kind: "intentions" }), before);
     await rig.aclStore.write(putIntention("c", "* => DB"), { token: "upper" });
     assert.equal(idsIn(rig), "b,a,c");
-    const check = { kind: "intentionCheck", source: endOf("x"), destination: endOf("db"), defaultAction: "allow" } as const;
-    assert.equal(rig.catalog.evaluate<"intentionCheck">(check).answer, true);
+  });
+
+  for (const action of ["allow", "deny"] as const)
+    it(`to DB that ${action} ${action === "deny" ? "close" : "do not open"} db`, () => {
+      const rig = new Rig();
+      const put = putIntention("a", "* => DB");
+      rig.apply({ ...put, intention: { ...put.intention, action } });
+      const ends = { source: endOf("web"), destination: endOf("db") };
+      const defaultAction = action === "deny" ? "allow" : "deny";
+      assert.equal(rig.catalog.evaluate<"intentionCheck">({ kind: "intentionCheck", ...ends, defaultAction }).answer, false);
+      const match = { kind: "intentionMatch", side: "destination", ends: [ends.destination] } as const;
+      const [matched = []] = rig.catalog.evaluate<"intentionMatch">(match).answer;
+      assert.equal(decidingFor(ends, matched)?.action, action === "deny" ? "deny" : undefined);
+    });
+
+  it("wake the readers of db with a denial for DB", async () => {
+    const rig = filled();
+    rig.grant("db", "service:db:write");
+    const { index } = (await rig.read("db", matchOf("db"))).meta;
+    const waiting = rig.read("db", matchOf("db"), index);
+    await settle();
+    const put = putIntention("c", "api => DB");
+    rig.apply({ ...put, intention: { ...put.intention, action: "deny" } });
+    assert.ok((await waiting).meta.index > index);
   });
 
   it("are matched only with a permission to every name, and form entries only with one to the destination", async () => {
