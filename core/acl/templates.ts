@@ -36,7 +36,7 @@ const byName: Readonly<Record<string, Template>> = {
     number: 8,
     description: "Allows registering an API gateway, and discovering all services.",
     takesName: true,
-    rules: (name) => [all("node"), all("service"), write("service", name)],
+    rules: (name) => [{ ...write("mesh", ""), level: "read" }, all("node"), all("service"), write("service", name)],
   },
   "builtin/nomad-server": {
     number: 6,

@@ -161,6 +161,12 @@ describe("identities and templated policies", () => {
     ]);
   });
 
+  it("lets an API gateway read the mesh", () => {
+    const templatedPolicies = [{ template: "builtin/api-gateway", name: "own", datacenters: [] }];
+    const { authorizer } = callerWith(grantsWith([], { templatedPolicies }));
+    assert.deepEqual([authorizer.allows("mesh", "read", ""), authorizer.allows("mesh", "write", "")], [true, false]);
+  });
+
   it("need a known template and a valid name", () => {
     assert.equal(templateFault({ template: "builtin/service", name: "web" }), undefined);
     assert.match(templateFault({ template: "constructor", name: "web" }) ?? "", /no such/);
