@@ -35,7 +35,7 @@ describe("the records of ACLs", () => {
         const updates = () => ["a", "b", "c"].map((text) => call(`PUT ${path}`, { Description: text }));
         await Promise.all(updates());
         await Promise.allSettled([leader(`DELETE ${path}`), ...updates()]);
-        await assert.rejects(call(`GET ${path}`), /404 Requested token does not exist: ACL not found/);
+        await assert.rejects(call(`GET ${path}`), /403 token does not exist: ACL not found/);
       }
     } finally {
       await cluster.stop();
@@ -57,7 +57,7 @@ describe("the records of ACLs", () => {
             await assert.rejects(call("POST login", { AuthMethod: "m" }), /Token replication is required/);
             await assert.rejects(call("PUT bootstrap"), /bootstrap in the primary datacenter/);
             await call(`DELETE token/${token.AccessorID}`);
-            await assert.rejects(atPrimary(`GET token/${token.AccessorID}`), /404/);
+            await assert.rejects(atPrimary(`GET token/${token.AccessorID}`), /403 token does not exist/);
           },
           {
             listen: "random",

@@ -31,8 +31,11 @@ import { listedJson, recordJson } from "./json.ts";
 
 const shared = { showConsistency: false, errorsCarryIndex: true } as const;
 
-/** Today's clients look for the status, and older ones for the last three words. */
-const missing = (noun: string): HttpReply => textReply(404, `Requested ${noun} does not exist: ACL not found`);
+/** Clients look for the status or for the last three words. Consul 1.21 has 403 for a token. */
+function missing(noun: string): HttpReply {
+  const text = `${noun} does not exist: ACL not found`;
+  return noun === "token" ? textReply(403, text) : textReply(404, `Requested ${text}`);
+}
 
 export function readRecord(
   context: ApiContext,

@@ -218,6 +218,10 @@ export const aclTopic: Topic = {
     "GET /v1/acl/token/{id}": {
       ...read("Read a token", either(token, expanded), "`acl:read`. The secret is shown only to a token that may write ACLs."),
       uses: [query("expanded", boolean, "Adds the policies and roles of the token."), blocking],
+      answers: {
+        200: json(either(token, expanded), "The record."),
+        403: "There is no such token, or the permission is missing.",
+      },
     },
     "GET /v1/acl/token/self": {
       summary: "Read the token of the request",

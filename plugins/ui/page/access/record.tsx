@@ -15,8 +15,8 @@ export function RecordView({ kind, id, isOwn }: { kind: Kind; id: string; isOwn:
   const live = useLive<AclRecord>(pathOf(kind, id));
   const mayWrite = useDenied("acl", "write") === false;
   const record = live.data;
-  // Consul before 1.15 answers 403 for a missing record.
-  if (record === null || live.error?.message === "ACL not found") return <Empty icon="access" title={t.gone} />;
+  // A missing token is a 403, and so is any missing record at Consul before 1.15.
+  if (record === null || live.error?.message.endsWith("ACL not found")) return <Empty icon="access" title={t.gone} />;
   if (record === undefined) return <Pending live={live} things={t.tabs[kind].toLowerCase()} rule={readRule} />;
   const clone = async () => {
     const body = { Description: t.copyOf(titleOf(record)) };
