@@ -73,7 +73,7 @@ export interface ClusterApi {
   isLeader(): boolean;
   /** Returns the number of members that were joined. Rejects with `rejected` and Consul's text. */
   join(addresses: readonly string[], pool: "lan" | "wan"): Promise<number>;
-  forceLeave(node: string, prune: boolean): Promise<void>;
+  forceLeave(node: string, prune: boolean, onlyWan?: boolean): Promise<void>;
 }
 
 /** The cluster as the agent itself uses it. */

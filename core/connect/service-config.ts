@@ -93,6 +93,19 @@ function snakeCased(fields: JsonObject, names: string): JsonObject {
   return Object.fromEntries(set.map(([name, value]) => [name.replace(/(?<=[a-z])(?=[A-Z])/g, "_").toLowerCase(), value]));
 }
 
+/** A sidecar takes the defaults of the service behind it. */
+export function defaultsNameOf({
+  kind,
+  service,
+  proxy,
+}: {
+  kind: string;
+  service: string;
+  proxy?: JsonObject | undefined;
+}): string {
+  return kind === "connect-proxy" ? String(proxy?.["DestinationServiceName"] ?? "") : service;
+}
+
 /**
  * `proxy` is the Proxy object of a registration. Upstreams that are prepared queries have no
  * defaults.

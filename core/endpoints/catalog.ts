@@ -11,8 +11,10 @@ import { type Call, done, type HandlerContext, type NamedHandler, readCall, writ
 import { filteredList, listAnswers, type ReadMethod, readHandler, readHandlers } from "./dispatch/read-method.ts";
 import {
   decodeFilter,
+  decodeMerging,
   decodeSelection,
   decodeServiceSelection,
+  encodeMerging,
   encodeSelection,
   encodeServiceSelection,
 } from "./dispatch/selection.ts";
@@ -100,10 +102,12 @@ export const nodeServices: ReadMethod<"nodeServices"> = {
   },
 };
 
-/** Reads the services of one node, as a list. */
+/** Reads the services of one node, as a list. Only this method can merge central defaults. */
 export const nodeServiceList: ReadMethod<"nodeServices"> = {
   ...nodeServices,
   method: "Catalog.NodeServiceList",
+  encode: (query) => ({ Node: query.node, ...encodeMerging(query) }),
+  decode: (fields, datacenter) => ({ ...nodeServices.decode(fields, datacenter), ...decodeMerging(fields) }),
   encodeAnswer: (answer, query) => ({
     NodeServices: {
       Node: answer === undefined ? null : encodeNode(answer.node),

@@ -38,6 +38,7 @@ import { readHandlers } from "./dispatch/read-method.ts";
 import { type SessionServer, sessionHandlers } from "./session.ts";
 import { type StatusServer, statusHandlers } from "./status.ts";
 import { txnHandlers } from "./txn.ts";
+import { usageHandler } from "./usage.ts";
 import { builtInReads } from "./methods.ts";
 
 export interface RpcEndpointsOptions extends SessionServer, StatusServer, InternalServer, Omit<CoordinateServer, "coordinates"> {
@@ -72,6 +73,7 @@ export function rpcEndpoints(options: RpcEndpointsOptions): RpcEndpoints {
     ...operatorHandlers(cluster),
     ...preparedQueryHandlers(options),
     setHistoryHandler(options),
+    usageHandler(options, cluster),
     ...statusHandlers(options),
     ...autopilotHandlers(autopilot),
     ...keyringHandlers(keyring),

@@ -1,7 +1,10 @@
 /** Operator.Usage: counts the nodes, services and instances of a datacenter (Consul 1.15). */
+import type { ClusterApi } from "../api/cluster.ts";
 import type { Answers } from "../catalog/model/queries.ts";
 import type { Fields } from "../codec/fields.ts";
-import type { ReadMethod } from "./dispatch/read-method.ts";
+import type { HandlerContext, NamedHandler } from "./dispatch/method.ts";
+import { type ReadMethod, readHandler } from "./dispatch/read-method.ts";
+import { decodeQueryOptions, encodeQueryMeta } from "./wire/query-options.ts";
 import type { Struct } from "./wire/values.ts";
 
 type Usage = Answers["usage"];
@@ -18,6 +21,23 @@ export const usage: ReadMethod<"usage"> = {
     return { datacenter, ...decodeUsage(all.fields(datacenter)) };
   },
 };
+
+/** With `Global`, counts in all datacenters. One that fails makes the call fail. */
+export function usageHandler(served: HandlerContext, cluster: ClusterApi): NamedHandler {
+  const local = readHandler(served, usage);
+  return [
+    usage.method,
+    async (args, call) => {
+      if (!args.flag("Global")) return local(args, call);
+      const { consistency, token } = decodeQueryOptions(args);
+      const read = (datacenter: string) =>
+        served.store.read<"usage">({ kind: "usage" }, { consistency, token, datacenter, cancel: call.cancel });
+      const { meta } = await read("");
+      const counts = cluster.datacenters().map(async (name) => [name, encodeUsage((await read(name)).answer)] as const);
+      return { ...encodeQueryMeta(meta), Usage: new Map(await Promise.all(counts)) };
+    },
+  ];
+}
 
 function encodeUsage({ nodes, services, instances, billable, mesh }: Usage): Struct {
   return {

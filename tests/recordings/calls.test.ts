@@ -1,6 +1,7 @@
 /** Calls across the whole API, as a client agent of Consul 1.21 made and answered them. */
 import { createRuntime } from "../../adapters/node/runtime.ts";
 import { Fields } from "../../core/codec/fields.ts";
+import { type Address, formatAddress } from "../../core/ports/mod.ts";
 import { RpcClient } from "../../core/rpc/client.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import {
@@ -48,7 +49,6 @@ const ofHttp = {
   "health *: headers.x-consul-query-backend": "our agents read by blocking queries",
   "health cached: headers": "only in Consul does a blocking query fill the cache",
   "token expanded: body.ResolvedByAgent": "the client expands it, so that this works under servers of 1.8",
-  "token missing: status": "a 403 would not tell a missing token from the caller's own",
   "ui services: body.*.Datacenter": "only Consul's own web UI reads it",
   "ui services: body.*.TransparentProxy": "only Consul's own web UI reads it",
   "ui services: body.*.Connect*": "only Consul's own web UI reads it",
@@ -118,6 +118,51 @@ describe("the recorded calls of Consul 1.21", () => {
       found.push(reply.list("Nodes").map((each) => new Fields(each).fields("Node").text("Node")));
     }
     assert.deepEqual(found, [["critical", "passing", "warning"], ["passing", "warning"], ["passing"]]);
+  });
+
+  it("our server counts in all datacenters if a client asks for that", async () => {
+    const first = await recordedServer();
+    await using server = first.server;
+    await using other = (await recordedServer({ datacenter: "dc2" })).server;
+    await server.cluster.join([formatAddress(other.api.addresses("serf_wan")[0] as Address)], "wan");
+    const client = new RpcClient(createRuntime({}));
+    await using _client = { [Symbol.asyncDispose]: () => client.close() };
+    const reply = await client.call(first.rpc, "Operator.Usage", { Token: "root", Global: true }, { timeout: waitLimit });
+    assert.deepEqual([...new Fields(reply).fields("Usage").names()].sort(), ["dc1", "dc2"]);
+  });
+
+  it("force-leave with ?wan leaves the members of the LAN pool alone", async () => {
+    await using server = (await recordedServer()).server;
+    await using _client = await recordedClient(server);
+    await insist(
+      async () => (await server.fetch("/v1/agent/members", { headers })).text(),
+      (text) => text.includes('"Name":"c"'),
+    );
+    const response = await server.fetch("/v1/agent/force-leave/c?wan", { method: "PUT", headers });
+    assert.match(await response.text(), /No node found with name 'c'/);
+  });
+
+  it("?merge-central-config shows a proxy with its defaults, and waits for their change", async () => {
+    await using server = (await recordedServer()).server;
+    await using client = await recordedClient(server);
+    const Service = { Kind: "connect-proxy", Service: "proxy", Port: 1, Proxy: { DestinationServiceName: "web" } };
+    await registerRecordedClient(server, { Node: "far", Service });
+    const setProtocol = (Protocol: string) =>
+      server.fetch("/v1/config", {
+        method: "PUT",
+        headers,
+        body: JSON.stringify({ Kind: "service-defaults", Name: "web", Protocol }),
+      });
+    for (const path of ["catalog/service/proxy", "health/connect/web", "catalog/node-services/far"]) {
+      const get = (query: string) => client.fetch(`/v1/${path}?${query}`, { headers });
+      await setProtocol("http");
+      assert.doesNotMatch(await (await get("")).text(), /"protocol"/);
+      const first = await get("merge-central-config");
+      assert.match(await first.text(), /"protocol":"http"/);
+      const waiting = get(`merge-central-config&index=${first.headers.get("X-Consul-Index")}`);
+      await setProtocol("grpc");
+      assert.match(await (await waiting).text(), /"protocol":"grpc"/);
+    }
   });
 
   it("service-defaults without a protocol mean tcp, whatever proxy-defaults say", async () => {

@@ -59,14 +59,14 @@ export function requiredPermissions(query: Query, demandsKeyList: boolean): Requ
     case "serviceInstances":
     case "checkedInstances":
     case "serviceChecks":
-      return { rows: ofCatalog, about: ["service", query.service] };
+      return { rows: ofCatalog, about: ["service", query.service], ...("mergesDefaults" in query && { lacksRemovals: true }) };
     case "gatewayServices":
     case "gatewayDump":
       return { demands: { resource: "service", action: "read", name: query.gateway }, rows: ofCatalog, lacksRemovals: true };
     case "nodeServices":
     case "nodeChecks":
     case "nodeInfo":
-      return { rows: ofCatalog, about: ["node", query.node] };
+      return { rows: ofCatalog, about: ["node", query.node], ...("mergesDefaults" in query && { lacksRemovals: true }) };
     case "checksSince":
       return requiredPermissions(underlying(query), demandsKeyList);
     case "session":

@@ -12,7 +12,7 @@ import type { Blocking, ReadMeta, ReadOptions, Shared, SharedRead, StoreApi, Wri
 import type { Command, CommandResult } from "../../catalog/model/commands.ts";
 import type { Answers, Query, QueryKind, QueryOf, Selection } from "../../catalog/model/queries.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import { instancesByAddress } from "../../endpoints/catalog.ts";
+import { instancesByAddress, nodeServiceList } from "../../endpoints/catalog.ts";
 import { fireEventCall } from "../../endpoints/internal.ts";
 import { argsOf, type Call, type ListCall } from "../../endpoints/dispatch/method.ts";
 import { callsFor, readMethodOf } from "../../endpoints/methods.ts";
@@ -144,13 +144,13 @@ export class ClientStore implements StoreApi {
       const { meta, answer } = await this.#byAddress(query, options);
       return { meta, rendered: (request.render as (answer: unknown, meta: ReadMeta) => object)(answer, meta) };
     }
-    const method = readMethodOf(query.kind);
+    const method = methodOf(query);
     return this.#read(method, query, options, blocking, this.#answers.rendered(method, request));
   }
 
   async #ask<Kind extends QueryKind>(query: Query, options: ReadOptions): Promise<Found<Kind>> {
     if (query.kind === "byAddress") return (await this.#byAddress(query, options)) as unknown as Found<Kind>;
-    const method = readMethodOf(query.kind);
+    const method = methodOf(query);
     return (await this.#read(method, query, options, undefined, this.#answers.whole(method, query))) as Found<Kind>;
   }
 
@@ -221,6 +221,11 @@ export class ClientStore implements StoreApi {
   } {
     return { datacenter: datacenter || this.#options.config().datacenter, token: token ?? "" };
   }
+}
+
+function methodOf(query: Exclude<Query, QueryOf<"byAddress">>): ReadMethod {
+  const needsList = query.kind === "nodeServices" && query.mergesDefaults;
+  return needsList ? (nodeServiceList as unknown as ReadMethod) : readMethodOf(query.kind);
 }
 
 /** Only servers know which tokens have the same permissions, so only equal secrets share a call. */

@@ -11,7 +11,7 @@ import type { CacheApi } from "../../api/cache.ts";
 import { type RegistrationSource, tokenOf } from "../../api/local.ts";
 import type { QueryOf } from "../../catalog/model/queries.ts";
 import type { ServiceFields } from "../../catalog/model/records.ts";
-import { requestOf, type ServiceConfig, withServiceConfig } from "../../connect/service-config.ts";
+import { defaultsNameOf, requestOf, type ServiceConfig, withServiceConfig } from "../../connect/service-config.ts";
 import { pause } from "../../ports/clock.ts";
 import type { Clock, Logger } from "../../ports/mod.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
@@ -87,7 +87,8 @@ export class CentralConfig implements ServiceDefaults {
 
   merged(service: ServiceFields): ServiceFields {
     const defaults = this.#defaults.get(service.id);
-    if (service.kind === "" || defaults === undefined || (defaults.name || nameOf(service)) !== nameOf(service)) return service;
+    if (service.kind === "" || defaults === undefined || (defaults.name || defaultsNameOf(service)) !== defaultsNameOf(service))
+      return service;
     const own = this.#registered(service);
     const proxy = withServiceConfig(own, defaults.config);
     this.#unmerged.set(proxy, own);
@@ -120,7 +121,7 @@ export class CentralConfig implements ServiceDefaults {
 
   #questionOf(service: ServiceFields, registrant: RegistrationSource): Question {
     const { tokens } = this.#options;
-    const query = { kind: "serviceConfig", ...requestOf(nameOf(service), this.#registered(service)) } as const;
+    const query = { kind: "serviceConfig", ...requestOf(defaultsNameOf(service), this.#registered(service)) } as const;
     return { query, token: tokenOf(registrant, tokens) || tokens.get("agent") };
   }
 
@@ -166,9 +167,4 @@ export class CentralConfig implements ServiceDefaults {
     else this.#defaults.set(id, defaults);
     this.#saved = this.#saved.then(() => this.#options.persisted?.saveDefaults(id, defaults));
   }
-}
-
-/** A sidecar takes the defaults of the service behind it. */
-function nameOf({ kind, service, proxy }: ServiceFields): string {
-  return kind === "connect-proxy" ? String(proxy?.["DestinationServiceName"] ?? "") : service;
 }

@@ -194,11 +194,12 @@ export class Members {
     return this.#wan.join(addresses, { quiet });
   }
 
-  /** `node` is a member's name in either pool. A server is removed from both. */
-  async forceLeave(node: string, prune: boolean): Promise<void> {
+  /** `node` is a member's name in either pool. A server is removed from both, unless `onlyWan`. */
+  async forceLeave(node: string, prune: boolean, onlyWan = false): Promise<void> {
+    if (onlyWan && !this.#options.config.server) throw rejected("Must be a server to force-leave a member of the WAN pool");
     const has = (pool: PoolKind, name: string): boolean => this.members(pool).some((member) => member.name === name);
     const wanName = has("wan", node) ? node : `${node}.${this.#options.config.datacenter}`;
-    const inLan = has("lan", node);
+    const inLan = !onlyWan && has("lan", node);
     const inWan = has("wan", wanName);
     if (!inLan && !inWan) throw rejected(`agent: No node found with name '${node}'`);
     if (inLan) await this.#lan?.forceLeave(node, prune);
@@ -360,6 +361,6 @@ export function gossipApi(members: Members): Pick<RoleCluster, FromGossip> {
     address: (listener) => members.address(listener),
     join: (addresses, pool) => members.join(addresses, pool),
     joinQuietly: (addresses, pool) => members.joinQuietly(addresses, pool),
-    forceLeave: (node, prune) => members.forceLeave(node, prune),
+    forceLeave: (node, prune, onlyWan) => members.forceLeave(node, prune, onlyWan),
   };
 }

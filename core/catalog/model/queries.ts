@@ -40,6 +40,11 @@ export interface Selection {
   readonly nodeMeta?: StringMap;
 }
 
+export interface Merging {
+  /** Proxies and gateways are shown with their central defaults. Filters do not see those. */
+  readonly mergesDefaults?: true;
+}
+
 export type Query =
   | AclQuery
   | ConnectQuery
@@ -57,7 +62,7 @@ export type Query =
   | ({ readonly kind: "services" } & Pick<Selection, "nodeMeta" | "filter">)
   | ({ readonly kind: "serviceInstances" } & ServiceSelection)
   /** `node` may also be the beginning of a node ID, of two or more characters. */
-  | ({ readonly kind: "nodeServices"; readonly node: string } & Pick<Selection, "filter">)
+  | ({ readonly kind: "nodeServices"; readonly node: string } & Pick<Selection, "filter"> & Merging)
   | ({ readonly kind: "nodeChecks"; readonly node: string } & Pick<Selection, "filter">)
   | ({ readonly kind: "serviceChecks"; readonly service: string } & Selection)
   | ({ readonly kind: "checksInState"; readonly state: string } & Selection)
@@ -87,7 +92,7 @@ export type Query =
   /** For DNS PTR: the nodes and service instances at this IP address. */
   | { readonly kind: "byAddress"; readonly address: string };
 
-export interface ServiceSelection extends Selection {
+export interface ServiceSelection extends Selection, Merging {
   readonly service: string;
   /** All these tags must be present. Case is ignored. */
   readonly tags?: readonly string[];

@@ -14,6 +14,7 @@ import type { Steps } from "../../types/steps.ts";
 import { queryCharactersMax, shortBytesMax, shortRowsMax } from "../../types/work-limits.ts";
 import { areEntriesLong, configEntries, configEntry, serviceConfig } from "../apply/config-entries.ts";
 import { caRoots } from "../apply/connect-ca.ts";
+import { ofInstances, ofNode, withDefaults } from "./central-defaults.ts";
 import { discoveryChain } from "./discovery-chain.ts";
 import { dump, nodeInfo, wholeDump } from "./dumps.ts";
 import { evaluateAcl, isAclListLong, longAclList } from "./acl.ts";
@@ -81,9 +82,9 @@ const definitions: { readonly [Kind in QueryKind]: QueryDefinition<Kind> } = {
 
   nodes: inSteps(nodes, (tables) => tables.nodes.size > shortRowsMax),
   services: inSteps(services, (tables) => tables.services.size > shortRowsMax),
-  serviceInstances: inSteps<"serviceInstances">(serviceInstances, areInstancesLong),
-  checkedInstances: inSteps<"checkedInstances">(checkedInstances, areInstancesLong),
-  nodeServices: inSteps(nodeServices, (tables, query) => {
+  serviceInstances: inSteps<"serviceInstances">(withDefaults(serviceInstances, ofInstances), areInstancesLong),
+  checkedInstances: inSteps<"checkedInstances">(withDefaults(checkedInstances, ofInstances), areInstancesLong),
+  nodeServices: inSteps<"nodeServices">(withDefaults(nodeServices, ofNode), (tables, query) => {
     const { node } = findNode(tables, query.node);
     return node !== undefined && tables.services.exceeds(shortRowsMax, undefined, foldedKey(node.node));
   }),

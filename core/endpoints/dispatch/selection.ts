@@ -1,5 +1,5 @@
 /** The fields that select nodes, services and checks. */
-import type { Selection, ServiceSelection } from "../../catalog/model/queries.ts";
+import type { Merging, Selection, ServiceSelection } from "../../catalog/model/queries.ts";
 import type { Fields } from "../../codec/fields.ts";
 import { encodeMap, listOrNil, stringMapField, type Struct } from "../wire/values.ts";
 import { rejected } from "../../types/errors.ts";
@@ -35,10 +35,19 @@ export function decodeFilter(fields: Fields): Pick<Selection, "filter"> {
   return filter === "" ? {} : { filter };
 }
 
+export function encodeMerging({ mergesDefaults }: Merging): Struct {
+  return mergesDefaults ? { MergeCentralConfig: true } : {};
+}
+
+export function decodeMerging(fields: Fields): Merging {
+  return fields.flag("MergeCentralConfig") ? { mergesDefaults: true } : {};
+}
+
 export function encodeServiceSelection(query: ServiceSelection, datacenter: string): Struct {
   const { service, tags = [], through } = query;
   return {
     ...encodeSelection(query, datacenter),
+    ...encodeMerging(query),
     Connect: through === "connect",
     Ingress: through === "ingress",
     ServiceAddress: "",
@@ -62,6 +71,7 @@ export function decodeServiceSelection(fields: Fields, datacenter: string): Serv
   return {
     service,
     ...decodeSelection(fields, datacenter),
+    ...decodeMerging(fields),
     ...(tags.length === 0 ? {} : { tags }),
     ...(through === undefined ? {} : { through }),
   };

@@ -86,7 +86,7 @@ export function agentControlRoutes(context: ApiContext): readonly Route[] {
       methods: ["PUT"],
       needs: { resource: "operator", action: "write" },
       async handle(request) {
-        await agent.cluster.forceLeave(request.rest, request.query.has("prune"));
+        await agent.cluster.forceLeave(request.rest, request.query.has("prune"), request.query.has("wan"));
         return emptyReply();
       },
     },

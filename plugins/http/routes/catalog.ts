@@ -37,7 +37,7 @@ import { booleanReply, jsonBody, jsonReply } from "../reply.ts";
 import { nodeJson, nodeListParts, nodeMapParts, serviceNodeJson } from "../shapes.ts";
 import { rendered } from "../shared.ts";
 import { translation } from "./translate.ts";
-import { discoveryRead, readInstances, readSelection, requiredName } from "./selection.ts";
+import { discoveryRead, readInstances, readMerging, readSelection, requiredName } from "./selection.ts";
 import { rejected } from "../../../core/types/errors.ts";
 
 export function catalogRoutes(context: ApiContext): readonly Route[] {
@@ -158,7 +158,7 @@ function node(context: ApiContext, request: HttpRequest, parameters: ReadParamet
     return layout === "map" ? nodeMap(shown) : nodeList(shown, filter !== "");
   };
   return serveShared<"nodeServices">(context, request, {
-    query: { kind: "nodeServices", node: name, filter },
+    query: { kind: "nodeServices", node: name, filter, ...(layout === "list" && readMerging(request)) },
     parameters,
     ...discoveryRead,
     render(answer, meta, pretty, consistency) {

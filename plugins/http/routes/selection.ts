@@ -1,7 +1,7 @@
 /**
  * The parameters that catalog and health reads have in common: `filter`, `near` and `node-meta`.
  */
-import type { Selection } from "../../../core/catalog/model/queries.ts";
+import type { Merging, Selection } from "../../../core/catalog/model/queries.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpRequest } from "../route.ts";
 import { type ReadParameters, readNear, readNodeMeta } from "../query.ts";
@@ -22,15 +22,21 @@ export function readInstances<Through extends string>(
   request: HttpRequest,
   parameters: ReadParameters,
   through: Through,
-): Selection & { readonly service: string; readonly tags?: readonly string[]; readonly through?: Exclude<Through, ""> } {
+): Selection &
+  Merging & { readonly service: string; readonly tags?: readonly string[]; readonly through?: Exclude<Through, ""> } {
   const selection = readSelection(context, request, parameters);
   const tags = request.query.all("tag");
   return {
     service: requiredName(request, "Missing service name"),
     ...selection,
+    ...readMerging(request),
     ...(tags.length === 0 ? {} : { tags }),
     ...(through === "" ? {} : { through: through as Exclude<Through, ""> }),
   };
+}
+
+export function readMerging(request: HttpRequest): Merging {
+  return request.query.has("merge-central-config") ? { mergesDefaults: true } : {};
 }
 
 /**

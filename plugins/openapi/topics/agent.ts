@@ -100,7 +100,7 @@ export const agentTopic: Topic = {
     "PUT /v1/agent/force-leave/{node}": {
       summary: "Mark a failed member as left",
       acl: "`operator:write`.",
-      uses: [query("prune", flag, "Also removes it from the list of members.")],
+      uses: [query("prune", flag, "Also removes it from the list of members."), query("wan", flag, "Acts only in the WAN pool.")],
       answers: done,
     },
     "PUT /v1/agent/reload": { summary: "Reload the configuration", acl: toWrite, answers: done },

@@ -49,7 +49,8 @@ const visibleNodes = "Shows the nodes with `node:read`.";
 export const toReadGateway = "`service:read` for the gateway, and for each service that is shown.";
 
 const selection: readonly Feature[] = [discovery, filter, near, nodeMeta];
-const ofInstances = [query("tag", strings, "Keeps the instances that have all these tags."), ...selection, cached];
+const merging = query("merge-central-config", boolean, "Shows proxies with their central defaults. It needs no value.");
+const ofInstances = [query("tag", strings, "Keeps the instances that have all these tags."), ...selection, merging, cached];
 
 const serviceNode = named(
   "CatalogInstance",
@@ -113,7 +114,7 @@ export const catalogTopic: Topic = {
     "GET /v1/catalog/node-services/{node}": {
       summary: "Read a node with a list of its services",
       acl: visibleInstances,
-      uses: [discovery, filter],
+      uses: [discovery, filter, merging],
       answers: {
         200: json(
           object({ Node: orNull(node), Services: orNull(list(service)) }),
