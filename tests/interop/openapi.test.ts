@@ -19,6 +19,8 @@ describe("the OpenAPI document", { skip }, () => {
     test.after(() => agent.stop());
     const ask = (path: string, init: RequestInit) => fetch(`http://127.0.0.1:${agent.ports.http}${path}`, init);
     const steps = readTour().filter(({ isOurs }) => !isOurs);
-    assert.deepEqual(await tourFlaws(new Contract(await servedDocument()), ask, steps, "n1"), []);
+    // This route of 1.8.7 sends no index. That of 1.21 does, and so does ours.
+    const since18 = "GET /v1/connect/intentions/match?by=destination&name=web&name=none: a blocking query has no index";
+    assert.deepEqual(await tourFlaws(new Contract(await servedDocument()), ask, steps, "n1"), [since18]);
   });
 });

@@ -32,9 +32,9 @@ const prepared = named(
       Failover: object({
         NearestN: integer,
         Datacenters: orNull(strings),
-        Targets: orNull(list(object({ Peer: string, Datacenter: string }))),
+        "Targets?": orNull(list(object({ "Peer?": string, Datacenter: string }))),
       }),
-      ...each("SamenessGroup Peer", string),
+      ...each("SamenessGroup? Peer?", string),
       ...each("OnlyPassing Connect", boolean),
       Near: string,
       ...each("IgnoreCheckIDs Tags", orNull(strings)),

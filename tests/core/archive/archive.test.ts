@@ -127,7 +127,7 @@ describe("an operator's snapshot", () => {
   it("carries what Consul has no record for: the history of keys, their authors, and lock delays", async () => {
     const [origin, target] = [new World(), new World()];
     const session = { id: "5e551011-0000-0000-0000-000000000001", name: "", node: "n", lockDelay: 15_000, ttl: "" };
-    const lock = { op: "lock", key: "lock", value: utf8(""), flags: 0, session: session.id } as const;
+    const lock = { op: "acquire", key: "lock", value: utf8(""), flags: 0, session: session.id } as const;
     const commands: readonly Command[] = [
       { kind: "kvHistorySet", prefix: "a", isEnabled: true },
       { ...set("a", "1"), now: 1000, author: "ann" } as Command,
@@ -139,7 +139,7 @@ describe("an operator's snapshot", () => {
       },
       { kind: "kv", op: lock, now: 3000 },
       { kind: "sessionDestroy", id: session.id, now: 4000 },
-    ] as Command[];
+    ];
     for (const command of commands) origin.apply(command);
     await target.restore(await origin.archive());
     for (const table of ["kv", "history", "historyRules", "lockDelays"]) {
