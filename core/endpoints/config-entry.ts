@@ -54,7 +54,18 @@ export function meshHandlers(served: HandlerContext): readonly NamedHandler[] {
       ),
       emptyRead("Internal.ExportedPeeredServices", { Services: {} }),
       emptyRead("Internal.ServiceGateways", { Nodes: [] }),
+      emptyRead("FederationState.Get", { State: null }),
+      emptyRead("FederationState.List", { States: [] }),
+      emptyRead("FederationState.ListMeshGateways", { DatacenterNodes: {} }),
     ),
+    // Each secondary datacenter of Consul reports its state, which is only its list of gateways.
+    [
+      "FederationState.Apply",
+      async (args) => {
+        if (args.fields("State").list("MeshGateways").length === 0) return true;
+        throw rejected("This server keeps no federation states. Join the datacenters directly, without mesh gateways");
+      },
+    ],
     ...["Catalog.VirtualIPForService", "Internal.AssignManualServiceVIPs"].map(
       (method): NamedHandler => [method, refusing("Proconsul assigns no virtual IPs. Give the proxy explicit upstreams")],
     ),

@@ -98,7 +98,4 @@ export const unsupportedHandlers: readonly NamedHandler[] = [
   unsupported("AutoConfig.InitialConfiguration", "use auto_encrypt or a join code"),
   unsupported("Internal.ExportedServicesForPeer", "there are no cluster peerings"),
   unsupported("Internal.GatewayIntentions", "list the intentions of the gateway's services"),
-  ...["Apply", "Get", "List", "ListMeshGateways"].map((name) =>
-    unsupported(`FederationState.${name}`, "join the datacenters directly, without mesh gateways"),
-  ),
 ];

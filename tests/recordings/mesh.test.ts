@@ -103,6 +103,31 @@ describe("a secondary datacenter", () => {
     );
   });
 
+  it("of Consul gets ACLs, roots and its intermediate from our primary, and reports its state", async () => {
+    // The recorded request for an intermediate names this trust domain.
+    const connect = { enabled: true, ca_config: { cluster_id: "b67ec65b-a51c-cecf-2519-814d758d2852" } };
+    const { server, rpc } = await recordedServer({ node_name: "p", connect });
+    await using _ = server;
+    const replay = new Replay({
+      "*/FederationState.List: body.States": "we keep no federation states",
+      "*/ACL.PolicyList: body.Policies.*.Rules": "our lists have whole records, and Consul ignores the rest",
+      "*/ACL.Token*: body.Tokens.*.Type": "agents of 1.8 need it for the legacy API",
+      "*/ConnectCA.Roots: body.Roots.0.Name": "our root has the name of 1.8",
+    });
+    await replay.http(
+      server.fetch,
+      httpRecording("http/secondary").filter(({ name = "" }) => /^primary: (?:policy|role|token)$/.test(name)),
+    );
+    // In Consul, the secondary's own report ends this wait.
+    const waitsForState = ({ method, request }: RecordedCall) =>
+      method === "FederationState.List" && request.body["MinQueryIndex"];
+    await replay.rpc(
+      rpc,
+      rpcRecording("rpc/secondary-to-primary").filter((call) => !ofMesh.test(call.method) && !waitsForState(call)),
+    );
+    replay.finish();
+  });
+
   it("of ours shows the primary's intentions, and passes writes on", async () => {
     const { server: primary } = await recordedServer({ node_name: "p" });
     await using _ = primary;

@@ -271,11 +271,13 @@ function valuesIn(bytes: Uint8Array): readonly Value[] | undefined {
 }
 
 /** Turns msgpack into JSON. Packed values become a list, and a time becomes text, or "" if zero. */
-function plain(value: Value): unknown {
-  if (value instanceof Map) return Object.fromEntries([...value].map(([name, inner]) => [name, plain(inner)]));
+function plain(value: Value, field?: string | number): unknown {
+  if (value instanceof Map) return Object.fromEntries([...value].map(([name, inner]) => [name, plain(inner, name)]));
   if (Array.isArray(value)) return value.map(plain);
   if (!(value instanceof Uint8Array)) return typeof value === "bigint" ? Number(value) : value;
   const bytes = Buffer.from(value);
+  // The random bytes of a hash may happen to be msgpack.
+  if (field === "Hash") return bytes.toString("hex");
   if (bytes.length === 15 && bytes[0] === 1 && bytes[1] === 0)
     return bytes.readBigInt64BE(1) === 0n ? "" : "2000-01-01T00:00:00Z";
   if (isUtf8(bytes)) return bytes.toString();
