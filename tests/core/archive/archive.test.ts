@@ -135,6 +135,7 @@ describe("an operator's snapshot", () => {
       registration("n"),
       {
         kind: "sessionCreate",
+        now: 0,
         session: { ...session, behavior: "release", nodeChecks: [], serviceChecks: undefined, checks: undefined },
       },
       { kind: "kv", op: lock, now: 3000 },
