@@ -39,7 +39,7 @@ describe("the certificate authority", () => {
       [{ uris: [web.replace("dc1", "dc2")] }, /different datacenter/],
       [{ uris: [`${web}%2Fa`] }, /expected format/],
       [{ uris: [`spiffe://${clusterId}.consul`] }, /service or agent ID/],
-      [{ dnsNames: ["server.dc1.consul"] }, /plain DNS names/],
+      [{ dnsNames: ["server.dc1.consul"] }, /do not cover "server\.DC\.DOMAIN"/],
     ] as const;
     for (const [names, refusal] of rows) await assert.rejects(sign(agent, names, managementSecret), refusal);
   });
