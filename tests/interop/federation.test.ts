@@ -11,6 +11,7 @@ import { insist, waitLimit } from "../support/wait-limit.ts";
 import { needsDig, type Response, run, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import { eventually, findPeer } from "./peers.ts";
+import { withoutChangesSince18 } from "../support/since-1.8.ts";
 
 /** A loopback network that belongs to this process. */
 const { network } = await ownPortRange();
@@ -230,7 +231,7 @@ describe("a datacenter of ours and one of real Consul servers", { skip }, () => 
       await to.agent.request("PUT", "/v1/catalog/deregister", '{"Node":"far"}');
       assert.match(
         await body(agent.request("GET", "/v1/query/listed/execute")),
-        new RegExp(`"Nodes":\\[\\].*"${to.name}","Failovers":1`),
+        new RegExp(`"Nodes":\\[\\].*"${to.name}",.*"Failovers":1`),
       );
     }
   });
@@ -280,7 +281,7 @@ describe("a datacenter of ours and one of real Consul servers", { skip }, () => 
           path,
           status,
           // Consul 1.8 does not pass this field on.
-          body.trim().replace(/,"LastIndex":\d+/g, ""),
+          withoutChangesSince18(body.trim().replace(/,"LastIndex":\d+/g, "")),
           headers["x-consul-index"],
         ];
         // The catalog may change between the two requests, for example while its server comes to

@@ -58,6 +58,14 @@ const knownFailures: Readonly<Record<string, (output: string) => void>> = {
   },
   // Consul 1.21 has a second built-in policy.
   TestAPI_ACLPolicy_List: (output) => assert.match(output, /should have 4 item\(s\), but has 5/),
+  // Connect is on by default since Consul 1.14.
+  TestAPI_AgentConnectCARoots_empty: (output) => assert.match(output, /An error is expected but got nil/),
+  TestAPI_ConnectCARoots_empty: (output) => assert.match(output, /An error is expected but got nil/),
+  // Consul 1.21 gives nodes this meta key, leaves empty meta out, and names a target's partition.
+  TestAPI_CatalogNodes: (output) => assert.match(output, /\+ .*"consul-version"/),
+  TestAPI_ClientTxn: (output) => assert.match(output, /[-+] .*"consul-version"/),
+  TestAPI_ConnectIntentionCreateListGetUpdateDelete: (output) => assert.match(output, /\+ Meta: .*<nil>/),
+  TestAPI_DiscoveryChain_Get: (output) => assert.match(output, /\+ +StartNode: .*"resolver:web\.default\.default\.dc1"/),
 };
 
 function namesOf(tests: string): readonly string[] {
