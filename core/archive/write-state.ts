@@ -4,10 +4,10 @@ import type { CaRecord } from "../catalog/model/ca-records.ts";
 import type { ConfigEntryRecord, IntentionRecord, PreparedQueryRecord } from "../catalog/model/connect-records.ts";
 import type { CoordinateEntry, Topic } from "../catalog/model/queries.ts";
 import type { AutopilotRecord, CheckRecord, NodeRecord, ServiceRecord, SessionRecord } from "../catalog/model/records.ts";
-import { type CatalogSnapshot, frameBytesAim, type KvRow, kvRecord } from "../catalog/snapshot/snapshot.ts";
+import { type CatalogSnapshot, type KvRow, kvRecord } from "../catalog/snapshot/snapshot.ts";
 import { AuthorRuns } from "../catalog/tables/authors.ts";
 import { foldedKey } from "../catalog/tables/table.ts";
-import { type Encodable, encode } from "../codec/msgpack.ts";
+import { type Encodable, encodeSequence } from "../codec/msgpack.ts";
 import { encodeAutopilot } from "../endpoints/autopilot.ts";
 import { encodeQuery } from "../endpoints/prepared-query.ts";
 import { encodeAclRecord } from "../endpoints/wire/acl.ts";
@@ -21,7 +21,7 @@ import {
 } from "../endpoints/wire/records.ts";
 import type { Struct } from "../endpoints/wire/values.ts";
 import type { Crypto } from "../ports/crypto.ts";
-import { type Bytes, concat } from "../types/bytes.ts";
+import type { Bytes } from "../types/bytes.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { caRecords } from "./consul-ca.ts";
 import { entryRecords } from "./consul-entries.ts";
@@ -34,21 +34,16 @@ import {
   indexKeyOfTopic,
   recordType,
 } from "./consul-records.ts";
+import { isEmpty } from "../types/json.ts";
 
-/** Yields pieces of about 64 KiB. Equal snapshots give equal bytes. */
-export function* writeState(snapshot: CatalogSnapshot, crypto: Crypto): Generator<Bytes> {
-  let pieces: Bytes[] = [encode({ LastIndex: snapshot.lastIndex })];
-  let size = 0;
-  for (const [type, value] of stateRecords(snapshot, crypto)) {
-    const encoded = encode(value);
-    pieces.push(Uint8Array.of(type), encoded);
-    size += encoded.length;
-    if (size < frameBytesAim) continue;
-    yield concat(pieces);
-    pieces = [];
-    size = 0;
+/** Yields the state in pieces. Equal snapshots give equal bytes. */
+export function writeState(snapshot: CatalogSnapshot, crypto: Crypto): Generator<Bytes> {
+  function* values(): Generator<Encodable> {
+    yield { LastIndex: snapshot.lastIndex };
+    // In msgpack, a number below 128 is its own byte.
+    for (const record of stateRecords(snapshot, crypto)) yield* record;
   }
-  yield concat(pieces);
+  return encodeSequence(values());
 }
 
 function* stateRecords({ tables, kvIndex }: CatalogSnapshot, crypto: Crypto): Generator<ConsulRecord> {
@@ -96,7 +91,11 @@ function rowEncoders(): Readonly<Record<string, (row: never) => ConsulRecord>> {
     },
     checks(check: CheckRecord) {
       const [node, serviceId] = [spellings.of(check.node), spellings.of(check.node, check.serviceId)];
-      return onNode(node, { Check: adding(encodeCheck({ ...check, node, serviceId }), check.since) });
+      // An empty definition would be half of the record.
+      const definition = isEmpty(check.definition) && { Definition: null };
+      return onNode(node, {
+        Check: { ...encodeCheck(check), Node: node, ServiceID: serviceId, ...definition, [additions]: check.since },
+      } as Struct);
     },
     sessions: (session: SessionRecord) => [
       recordType.session,
@@ -129,7 +128,8 @@ class Spellings {
   }
 
   of(node: string, serviceId?: string): string {
-    return this.#names.get(foldedKey(node, serviceId)) ?? serviceId ?? node;
+    const spelled = this.#names.size === 0 ? undefined : this.#names.get(foldedKey(node, serviceId));
+    return spelled ?? serviceId ?? node;
   }
 }
 

@@ -85,6 +85,8 @@ const bytesPerValue = 4;
  * pieces of about this size.
  */
 const pieceBytesMin = 32 * 1024;
+/** Up to this length, a loop over ASCII is faster than a call of the text encoder or decoder. */
+const shortMax = 128;
 
 /**
  * Throws `Malformed` only for nesting beyond `depthMax`. Everything else that the type allows can
@@ -104,6 +106,18 @@ export function encodePieces(...values: readonly Encodable[]): readonly Bytes[] 
   const writer = new Writer(false);
   for (const value of values) writer.value(value, 0);
   return writer.finishPieces();
+}
+
+/** Encodes any number of values one after the other, and yields each piece when it is full. */
+export function* encodeSequence(values: Iterable<Encodable>): Generator<Bytes> {
+  let writer = new Writer(false);
+  for (const value of values) {
+    writer.value(value, 0);
+    if (writer.length < pieceBytesMin) continue;
+    yield writer.finish();
+    writer = new Writer(false);
+  }
+  yield writer.finish();
 }
 
 /** How a long list is encoded; see {@link encodeList}. */
@@ -191,6 +205,8 @@ export function decodeFirst(
   return { value, end: reader.at };
 }
 
+type Struct = { readonly [field: string]: Encodable | undefined };
+
 class Writer {
   readonly #newDialect: boolean;
   /** Finished pieces. The content of `#bytes` follows them. */
@@ -214,8 +230,8 @@ class Writer {
     else if (value instanceof Float) this.#float(value.value);
     else if (value instanceof Encoded) for (const piece of value.pieces) this.#piece(piece);
     else if (Array.isArray(value)) this.#array(value as readonly Encodable[], depth);
-    else if (value instanceof Map) this.#map([...(value as ReadonlyMap<string, Encodable>)], depth);
-    else this.#map(sortedFields(value as { readonly [field: string]: Encodable | undefined }), depth);
+    else if (value instanceof Map) this.#map(value as ReadonlyMap<string, Encodable>, depth);
+    else this.#struct(value as Struct, depth);
   }
 
   get length(): number {
@@ -258,31 +274,36 @@ class Writer {
     for (const item of items) this.value(item, depth + 1);
   }
 
-  #map(entries: readonly (readonly [string, Encodable])[], depth: number): void {
-    this.listHead(entries.length, true);
+  #map(entries: ReadonlyMap<string, Encodable>, depth: number): void {
+    this.listHead(entries.size, true);
     for (const [key, item] of entries) {
       this.#text(key);
       this.value(item, depth + 1);
     }
   }
 
+  #struct(fields: Struct, depth: number): void {
+    const names = sortedNames(fields);
+    this.listHead(names.length, true);
+    for (const name of names) {
+      this.#text(name);
+      this.value(fields[name] as Encodable, depth + 1);
+    }
+  }
+
   #text(content: string): void {
     // Field names and most values are short ASCII. Write them directly, without an encoder and its
     // array.
-    if (content.length < 32) {
+    const { length } = content;
+    if (length <= shortMax) {
       const start = this.#used;
-      this.#room(content.length + 1);
-      let at = start + 1;
-      for (let index = 0; index < content.length; index++) {
-        const unit = content.charCodeAt(index);
-        if (unit > 127) break;
-        this.#bytes[at++] = unit;
-      }
-      if (at === start + 1 + content.length) {
-        this.#bytes[start] = 0xa0 | content.length;
-        this.#used = at;
-        return;
-      }
+      this.#head(length, 0xa0, 31, this.#newDialect ? 0xd9 : 0, 0xda);
+      this.#room(length);
+      let index = 0;
+      for (; index < length && content.charCodeAt(index) < 128; index++)
+        this.#bytes[this.#used + index] = content.charCodeAt(index);
+      this.#used = index === length ? this.#used + length : start;
+      if (index === length) return;
     }
     this.#raw(utf8(content), true);
   }
@@ -448,11 +469,21 @@ class Reader {
     this.#expect(length * 2);
     const map = new Map<string, Value>();
     for (let index = 0; index < length; index++) {
-      const key = this.value(depth + 1);
-      if (!(key instanceof Uint8Array)) throw new Malformed("map key is no string");
-      map.set(shortText(key), this.value(depth + 1));
+      const key = this.#key(depth + 1);
+      map.set(key, this.value(depth + 1));
     }
     return map;
+  }
+
+  #key(depth: number): string {
+    const code = this.#bytes[this.at] ?? 0;
+    if (code >= 0xa0 && code < 0xc0) {
+      const length = code & 31;
+      return internedText(this.#bytes, this.#take(1 + length) + 1, length);
+    }
+    const key = this.value(depth);
+    if (!(key instanceof Uint8Array)) throw new Malformed("map key is no string");
+    return shortText(key);
   }
 
   #raw(length: number): Bytes {
@@ -490,10 +521,31 @@ class Reader {
   }
 }
 
-function sortedFields(fields: { readonly [field: string]: Encodable | undefined }): [string, Encodable][] {
-  const present = Object.entries(fields).filter((entry): entry is [string, Encodable] => entry[1] !== undefined);
-  // For the names in Go's structs, the order by code unit equals the order by byte.
-  return present.sort(([left], [right]) => (left < right ? -1 : left > right ? 1 : 0));
+/**
+ * The names of the fields that are present. For the names in Go's structs, the order by code unit
+ * equals the order by byte.
+ */
+function sortedNames(fields: Struct): string[] {
+  return Object.keys(fields)
+    .filter((name) => fields[name] !== undefined)
+    .sort();
+}
+
+/** Recent keys of maps, by a hash of their bytes. A list repeats the same few in every item. */
+const internedTexts: string[] = new Array(1024).fill("");
+
+function internedText(bytes: Bytes, start: number, length: number): string {
+  let hash = length;
+  for (let at = 0; at < length; at++) hash = (hash * 31 + (bytes[start + at] as number)) | 0;
+  const slot = (hash ^ (hash >>> 10)) & (internedTexts.length - 1);
+  const known = internedTexts[slot] as string;
+  let equal = 0;
+  if (known.length === length) while (equal < length && known.charCodeAt(equal) === bytes[start + equal]) equal++;
+  if (equal === length && known.length === length) return known;
+  const key = shortText(bytes.subarray(start, start + length));
+  // Only ASCII has the same code units as bytes.
+  if (!/\P{ASCII}/u.test(key)) internedTexts[slot] = key;
+  return key;
 }
 
 function narrowed(value: bigint): number | bigint {
@@ -507,19 +559,12 @@ export function nearestInt64(value: bigint): bigint {
   return value >= limit ? limit - 1n : value < -limit ? -limit : value;
 }
 
-const shortMax = 32;
-
 /**
  * Like `fieldText`, but without a decoder's overhead for short ASCII, such as field names and node
  * names.
  */
 export function shortText(bytes: Bytes): string {
   if (bytes.length > shortMax) return fieldText(bytes);
-  let out = "";
-  for (let at = 0; at < bytes.length; at++) {
-    const byte = bytes[at] as number;
-    if (byte > 127) return fieldText(bytes);
-    out += String.fromCharCode(byte);
-  }
-  return out;
+  for (let at = 0; at < bytes.length; at++) if ((bytes[at] as number) > 127) return fieldText(bytes);
+  return String.fromCharCode.apply(null, bytes as unknown as number[]);
 }

@@ -39,6 +39,7 @@ export function encodeDefinition(definition: JsonObject): Encodable {
 
 /** Leaves out empty fields. Throws `Malformed`. */
 export function decodeDefinition(fields: Fields): JsonObject {
+  if (fields.map.size === 0) return {};
   return withoutEmpty({
     Interval: durationText(fields, "Interval"),
     OutputMaxSize: fields.unsigned("OutputMaxSize"),

@@ -132,7 +132,8 @@ export function encodeService(service: ServiceFields & Partial<Indexed>): Struct
     Proxy: encodeProxy(service.proxy),
     Connect: { Native: service.connectNative, SidecarService: null },
     LocallyRegisteredAsSidecar: false,
-    ...encodeIndexed({ ...unapplied, ...service }),
+    CreateIndex: service.createIndex ?? 0,
+    ModifyIndex: service.modifyIndex ?? 0,
   };
 }
 

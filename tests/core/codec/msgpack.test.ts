@@ -91,6 +91,12 @@ describe("msgpack", () => {
     assert.deepEqual(decode(bytesOf("de0001a161c3")), new Map([["a", true]]));
   });
 
+  it("reads each key as it is, also among thousands that are alike", () => {
+    const keys = ["", "é", "Ã©", ...Array.from({ length: 5000 }, (_, at) => `key ${at}`)];
+    const encoded = encode(new Map(keys.map((key) => [key, 0])));
+    for (const _ of ["first", "again"]) assert.deepEqual([...(decode(encoded) as Map<string, unknown>).keys()], keys);
+  });
+
   it("skips extensions and reads them as nil", () => {
     assert.deepEqual(decode(bytesOf("93d40100c702010000c0")), [null, null, null]);
   });
