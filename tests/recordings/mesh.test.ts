@@ -16,6 +16,7 @@ import {
   type RecordedCall,
   recordedClient,
   recordedServer,
+  registerRecordedClient,
   Replay,
   rpcRecording,
 } from "../support/recordings.ts";
@@ -30,8 +31,11 @@ const callsIn = (name: string) => rpcRecording(`rpc/${name}`).filter(({ method }
  * Before each call, makes the HTTP requests that the server had got by then, up to its own step.
  */
 async function replayCalls(calls: readonly RecordedCall[], steps: readonly Exchange[], replay: Replay): Promise<void> {
-  const { server, rpc } = await recordedServer();
+  // The recorded requests for leaf certificates name this trust domain.
+  const connect = { enabled: true, ca_config: { cluster_id: "29585367-300c-87cf-af3c-73b90f39b336" } };
+  const { server, rpc } = await recordedServer({ connect });
   await using _ = server;
+  await registerRecordedClient(server, { ID: "21c6666d-5462-524e-871a-c0b10966de4c", NodeMeta: { "consul-version": "1.21.4" } });
   const isAtServer = ({ name = "" }: Exchange) => /^(?:at the server|primary)/.test(name);
   let done = 0;
   await replay.rpc(rpc, calls, async ({ during }) => {
@@ -49,11 +53,15 @@ const secondarySteps = httpRecording("http/secondary").filter(({ request }) => r
 describe("a sidecar", () => {
   it("at a real client gets its defaults, intentions and chains from our server", () =>
     replayCalls(
-      callsIn("sidecar"),
+      rpcRecording("rpc/sidecar"),
       httpRecording("http/sidecar"),
       new Replay({
         "*/DiscoveryChain.Get: body.Chain.AutoVirtualIPs": "we assign no virtual IPs",
         "*/Internal.IntentionUpstreams: body.Services": "a transparent proxy would need virtual IPs",
+        "*: body.*TaggedAddresses": "we assign no virtual IPs",
+        "merged by the server/Catalog.ServiceNodes: body.ServiceNodes.0": "Consul loses the fields of the node when it merges",
+        "*/ACL.TokenRead: body.Token.Type": "agents of 1.8 need it for the legacy API",
+        "*/ConnectCA.Roots: body.Roots.0.Name": "our root has the name of 1.8",
       }),
     ));
 
@@ -70,8 +78,6 @@ describe("a sidecar", () => {
         ]),
       ),
       "*: body.0.ServiceTaggedAddresses": "we assign no virtual IPs",
-      "topology web: body.Downstreams": "our topology has only the upstreams that proxies state",
-      "topology db: body.Upstreams": "the same",
     });
     for (const step of httpRecording("http/sidecar")) {
       const { path } = step.request;

@@ -1,7 +1,8 @@
 /**
  * /v1/internal/ui/service-topology/: the services that a service calls, and those that call it.
  *
- * The registrations of proxies name the calls, and the intentions judge them.
+ * The registrations of proxies name the calls, and the intentions judge them. A native service
+ * names no upstreams, so it counts as calling every service in the mesh that it may call.
  */
 import type { ReadOptions, StoreApi } from "../../../core/api/store.ts";
 import { defaultIntentionAction } from "../../../core/config/acl.ts";
@@ -48,14 +49,16 @@ export async function centreOf(store: StoreApi, config: AgentConfig, name: strin
 export function* serviceTopology(dump: Iterable<CheckedInstance | undefined>, centre: Centre): Steps<JsonParts> {
   const { instances, up, down } = yield* neighboursOf(dump, centre);
   return parts(centre.protocol, {
-    up: yield* entries(instances, up.names, centre.datacenter, up.verdictOn),
-    down: yield* entries(instances, down.names, centre.datacenter, down.verdictOn),
+    up: yield* entries(instances, up, centre.datacenter),
+    down: yield* entries(instances, down, centre.datacenter),
   });
 }
 
 export interface Neighbours {
   readonly names: ReadonlySet<string>;
   readonly verdictOn: (name: string) => JsonObject;
+  /** Consul's name for the reason why a service is a neighbour. */
+  readonly sourceOf: (name: string) => string;
 }
 
 /** Returns all instances, the services that the centre calls, and those that call it. */
@@ -65,21 +68,42 @@ export function* neighboursOf(
 ): Steps<{ readonly instances: readonly CheckedInstance[]; readonly up: Neighbours; readonly down: Neighbours }> {
   const instances: CheckedInstance[] = [];
   const [upstreams, downstreams] = [new Set<string>(), new Set<string>()];
+  const [native, inMesh] = [new Set<string>(), new Set<string>()];
   for (const instance of dump) {
     if (instance === undefined || instances.push(instance) % rowsBetweenPauses === 0) yield;
+    if (instance?.service.connectNative) for (const names of [native, inMesh]) names.add(instance.service.service);
     const caller = instance && destinationOf(instance.service);
     if (instance === undefined || caller === undefined) continue;
+    inMesh.add(caller);
     for (const called of calledBy(instance.service, datacenter)) {
       if (caller === name) upstreams.add(called);
       if (called === name) downstreams.add(caller);
     }
     yield;
   }
-  const toUpstream = (other: string) =>
-    verdict({ source: endOf(name), destination: endOf(other) }, matched.source, defaultAction);
-  const fromDownstream = (other: string) =>
-    verdict({ source: endOf(other), destination: endOf(name) }, matched.destination, defaultAction);
-  return { instances, up: { names: upstreams, verdictOn: toUpstream }, down: { names: downstreams, verdictOn: fromDownstream } };
+  function* withInferred(declared: ReadonlySet<string>, candidates: Iterable<string>, side: Side): Steps<Neighbours> {
+    const endsOf = (other: string): Ends =>
+      side === "source" ? { source: endOf(name), destination: endOf(other) } : { source: endOf(other), destination: endOf(name) };
+    const inferred = new Map<string, string>();
+    for (const other of candidates) {
+      yield;
+      if (other === name || declared.has(other)) continue;
+      const deciding = decidingFor(endsOf(other), matched[side]);
+      if ((deciding?.action ?? defaultAction) !== "allow" && !deciding?.permissions.length) continue;
+      const isExact = deciding !== undefined && sameEnds(deciding, endsOf(other));
+      inferred.set(other, isExact ? "specific-intention" : deciding === undefined ? "default-allow" : "wildcard-intention");
+    }
+    return {
+      names: new Set([...declared, ...inferred.keys()]),
+      verdictOn: (other) => verdict(endsOf(other), matched[side], defaultAction),
+      sourceOf: (other) => inferred.get(other) ?? "proxy-registration",
+    };
+  }
+  return {
+    instances,
+    up: yield* withInferred(upstreams, native.has(name) ? inMesh : [], "source"),
+    down: yield* withInferred(downstreams, inMesh.has(name) ? native : [], "destination"),
+  };
 }
 
 function verdict(ends: Ends, matched: readonly Intention[], defaultAction: Intention["action"]): JsonObject {
@@ -108,9 +132,8 @@ function calledBy({ proxy }: ServiceRecord, datacenter: string): readonly string
 /** The JSON of each named service that has instances, sorted by name. */
 function* entries(
   all: readonly CheckedInstance[],
-  names: ReadonlySet<string>,
+  { names, verdictOn, sourceOf }: Neighbours,
   datacenter: string,
-  verdictOn: (name: string) => JsonObject,
 ): Steps<string[]> {
   const own: CheckedInstance[] = [];
   const native = new Set<string>();
@@ -132,7 +155,7 @@ function* entries(
     const mesh = {
       TransparentProxy: false,
       ConnectNative: native.has(summary.name),
-      Source: "proxy-registration",
+      Source: sourceOf(summary.name),
       Intention: verdictOn(summary.name),
     };
     written.push(

@@ -108,7 +108,7 @@ async function serviceTopology({ agent, rpc }: Context, args: Fields, cancel: Ca
 }
 
 /** The instances of the neighbours with their proxies, and the verdict on each neighbour. */
-function* side(prefix: string, { names, verdictOn }: Neighbours, all: readonly CheckedInstance[]): Steps<Struct> {
+function* side(prefix: string, { names, verdictOn, sourceOf }: Neighbours, all: readonly CheckedInstance[]): Steps<Struct> {
   const instances: CheckedInstance[] = [];
   yield* visitAll(all, (instance) => {
     if (names.has(destinationOf(instance.service) ?? instance.service.service)) instances.push(instance);
@@ -118,6 +118,6 @@ function* side(prefix: string, { names, verdictOn }: Neighbours, all: readonly C
   return {
     [`${prefix}s`]: (yield* encodeList(instances, { encodeItem: encodeCheckedInstance })).list,
     [`${prefix}Decisions`]: (yield* byName(verdictOn)).list,
-    [`${prefix}Sources`]: (yield* byName(() => "proxy-registration")).list,
+    [`${prefix}Sources`]: (yield* byName(sourceOf)).list,
   };
 }
