@@ -24,8 +24,11 @@ import { late } from "../../time/late-cancel.ts";
 import { inTurns, Turns } from "../../time/turns.ts";
 import type { Steps } from "../../types/steps.ts";
 
-/** The maximum number of waiting jobs. Each one has somebody who waits for its answer. */
-const jobsMax = 1024;
+/**
+ * The maximum numbers of waiting jobs. Each one has somebody who waits for its answer. One change
+ * wakes the watchers of all tokens at once, so they have a bound of their own, like all waiters.
+ */
+const jobsMax = { reads: 1024, watches: 200_000 } as const;
 /** The delay after an answer for watchers is this many times the duration of its job. */
 const pauseShare = 1;
 /** How many requests are answered in one go. */
@@ -60,6 +63,8 @@ interface Asker {
 
 interface Job {
   readonly request: SharedRead<QueryKind, object>;
+  /** The kind of its first reader. */
+  readonly kind: keyof typeof jobsMax;
   readonly askers: Asker[];
   /** The job begins by this time at the latest, even during a pause. */
   latest: Millis;
@@ -72,6 +77,7 @@ export class LongReads {
   /** The jobs that a new reader may join, by the key of the request. */
   readonly #jobs = new Map<string, Job>();
   readonly #waiting: Job[] = [];
+  readonly #counts = { reads: 0, watches: 0 };
   #pauseEnd: Millis = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
   #working = false;
@@ -91,9 +97,13 @@ export class LongReads {
       if (this.#stopped) throw shuttingDown();
       let job = this.#jobs.get(request.key);
       if (job === undefined || job.follower?.changed === true) {
-        if (this.#waiting.length >= jobsMax)
-          throw new AgentError("rate-limited", { message: `Cannot answer: ${jobsMax} long answers are being made already` });
-        job = { request, askers: [], latest: Number.POSITIVE_INFINITY, follower: undefined };
+        const kind = latest === Number.NEGATIVE_INFINITY ? "reads" : "watches";
+        if (this.#counts[kind] >= jobsMax[kind])
+          throw new AgentError("rate-limited", {
+            message: `Cannot answer: ${jobsMax[kind]} long answers are being made already`,
+          });
+        this.#counts[kind]++;
+        job = { request, kind, askers: [], latest: Number.POSITIVE_INFINITY, follower: undefined };
         this.#jobs.set(request.key, job);
         this.#waiting.push(job);
       }
@@ -212,6 +222,7 @@ export class LongReads {
   }
 
   #end(job: Job): void {
+    this.#counts[job.kind]--;
     job.follower?.close();
     if (this.#jobs.get(job.request.key) === job) this.#jobs.delete(job.request.key);
   }

@@ -102,6 +102,21 @@ describe("a read whose answer is long", () => {
     assert.equal(world.rendered, 100);
   });
 
+  it("refuses no watcher, and no other reader, because thousands watch with other permissions", async () => {
+    const world = new World();
+    function* renderLong() {
+      yield;
+      return { keys: world.rendered++, bytes: 0 };
+    }
+    const read = (key: string, blocking?: Blocking) => world.queryCache.read({ ...world.list, key, renderLong }, blocking);
+    const watchers = Array.from({ length: 1500 }, (_, at) => read(`token ${at}`, { minIndex: 1, wait: 60 * second }));
+    const reads = Promise.allSettled([read("operator"), ...watchers]);
+    // After their deadline, the watchers wait for no pause.
+    await world.clock.advance(70 * second);
+    await world.finish();
+    assert.deepEqual(new Set((await reads).map(({ status }) => status)), new Set(["fulfilled"]));
+  });
+
   it("gives others their turn, and shows the state that it began with", async () => {
     const world = new World();
     const read = world.begin();
