@@ -28,6 +28,7 @@ import {
   type RaftMessage,
   type Role,
   snapshotPoint,
+  type StepDownReason,
 } from "./messages.ts";
 import { RaftMetrics } from "./metrics.ts";
 import { RaftMachine, type RaftMachineOptions } from "./raft.ts";
@@ -62,6 +63,8 @@ export interface LeaderEvent {
   readonly leaderAddress: string | undefined;
   /** How many votes have elected this server. 0 if it does not lead. */
   readonly tally: number;
+  /** Present if this server has led until now. */
+  readonly stepDown?: StepDownReason;
 }
 
 export interface RaftDriverOptions {
@@ -378,6 +381,7 @@ export class RaftDriver {
           leader: event.leader,
           leaderAddress: addressOf(this.#machine.configuration, event.leader),
           tally: event.tally,
+          ...(event.stepDown && { stepDown: event.stepDown }),
         });
         return;
       case "accepted":

@@ -257,6 +257,8 @@ export type DropReason =
   /** The change would leave no voter, or names an unknown server. */
   | "change-refused";
 
+export type StepDownReason = "higher-term" | "no-majority" | "disk-hangs" | "no-voter";
+
 export type RaftEvent =
   /** The role, the term or the leader changed. */
   | {
@@ -266,6 +268,8 @@ export type RaftEvent =
       readonly leader: NodeId | undefined;
       /** How many votes have elected this server. 0 if it does not lead. */
       readonly tally: number;
+      /** Present if this server has led until now. */
+      readonly stepDown?: StepDownReason;
     }
   | { readonly kind: "accepted"; readonly id: number; readonly index: LogIndex; readonly count: number; readonly term: Term }
   | { readonly kind: "dropped"; readonly id: number; readonly reason: DropReason }

@@ -416,7 +416,7 @@ export class RaftMachine implements Machine<RaftInput> {
     // A leader whose disk hangs can make nothing durable, and one that hears no majority may have
     // been replaced.
     if (raft.now >= raft.diskDeadline || majorityIsSilent(raft)) {
-      raft.becomeFollower(raft.term, undefined);
+      raft.becomeFollower(raft.term, undefined, raft.now >= raft.diskDeadline ? "disk-hangs" : "no-majority");
       return;
     }
     if (raft.now >= raft.leadership.nextHeartbeat) sendHeartbeats(raft);

@@ -306,7 +306,7 @@ export function advanceCommit(raft: RaftState): void {
   commitTo(raft, reached);
   // A leader that removed itself from the configuration leads until that change is committed, and
   // no longer (dissertation section 4.2.2).
-  if (membership.index <= log.committed && !raft.isVoter) raft.becomeFollower(raft.term, undefined);
+  if (membership.index <= log.committed && !raft.isVoter) raft.becomeFollower(raft.term, undefined, "no-voter");
 }
 
 /** The caller already follows the sender in its term. */

@@ -12,7 +12,7 @@ import { assert } from "../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../types/ids.ts";
 import type { RaftLog } from "./log.ts";
 import type { Membership } from "./membership.ts";
-import type { RaftEvent, RaftLimits, RaftMessage, RaftTiming, Role, WriteTicket } from "./messages.ts";
+import type { RaftEvent, RaftLimits, RaftMessage, RaftTiming, Role, WriteTicket, StepDownReason } from "./messages.ts";
 import { Progress } from "./progress.ts";
 
 /**
@@ -230,7 +230,7 @@ export class RaftState {
   }
 
   /** Becomes a follower in `term`: of `leader`, or of nobody yet. */
-  becomeFollower(term: Term, leader: NodeId | undefined): void {
+  becomeFollower(term: Term, leader: NodeId | undefined, reason: StepDownReason = "higher-term"): void {
     assert(term >= this.term, "a term never falls");
     // Reset both also when the same leader comes back: meanwhile it may have lost entries that it
     // had sent but not stored.
@@ -240,7 +240,7 @@ export class RaftState {
     }
     if (term > this.term) this.changeHardState(term, undefined);
     this.#dropLeadership();
-    this.#become("follower", leader);
+    this.#become("follower", leader, this.role === "leader" ? reason : undefined);
     this.drawElectionDeadline(this.timing.heartbeat);
   }
 
@@ -324,9 +324,10 @@ export class RaftState {
     for (const read of leadership.reads) this.events.push({ kind: "readDropped", id: read.id });
   }
 
-  #become(role: Role, leader: NodeId | undefined): void {
+  #become(role: Role, leader: NodeId | undefined, stepDown?: StepDownReason): void {
     this.role = role;
     this.leader = leader;
-    this.events.push({ kind: "role", role, term: this.term, leader, tally: role === "leader" ? this.votes.size : 0 });
+    const tally = role === "leader" ? this.votes.size : 0;
+    this.events.push({ kind: "role", role, term: this.term, leader, tally, ...(stepDown && { stepDown }) });
   }
 }

@@ -44,6 +44,7 @@ async function stopAndSave(command: string, servers: readonly RunningAgent[], fi
   await Promise.all(servers.filter((server) => server !== leader).map(terminate));
   const saved = await run(command, ["snapshot", "save", "-stale", `-http-addr=${leader.address}:8500`, file]);
   assert.equal(saved.code, 0, saved.stderr);
+  await leader.said(/failed to contact quorum of nodes, stepping down/);
   await terminate(leader);
   for (const name of names) renameSync(join(folder, name, "raft"), join(folder, name, keptAs));
 }

@@ -7,8 +7,16 @@
  */
 import type { Logger } from "../../../ports/telemetry.ts";
 import type { LeaderEvent } from "../../../raft/driver.ts";
-import type { RaftServer, Role } from "../../../raft/messages.ts";
+import type { RaftServer, Role, StepDownReason } from "../../../raft/messages.ts";
 import type { LogIndex, NodeId } from "../../../types/ids.ts";
+
+/** A higher term is no warning, because every transfer of the leadership ends with one. */
+const stepDownLines: Readonly<Record<StepDownReason, readonly [level: "info" | "warn", message: string]>> = {
+  "higher-term": ["info", "another server has a higher term, stepping down"],
+  "no-majority": ["warn", "failed to contact quorum of nodes, stepping down"],
+  "disk-hangs": ["warn", "a write to the disk has not finished in time, stepping down"],
+  "no-voter": ["info", "this server has no vote any more, stepping down"],
+};
 
 export class ElectionLog {
   readonly #logger: Logger;
@@ -32,7 +40,8 @@ export class ElectionLog {
     this.#logger.log("info", "entering follower state", { follower: this.#as("follower"), leader: "" });
   }
 
-  onRole({ role, term, tally, leader, leaderAddress = "" }: LeaderEvent): void {
+  onRole({ role, term, tally, leader, leaderAddress = "", stepDown }: LeaderEvent): void {
+    if (stepDown !== undefined) this.#logger.log(...stepDownLines[stepDown], { term });
     const entered = role !== this.#shown;
     switch (role) {
       case "preCandidate":

@@ -25,6 +25,15 @@ function createLog() {
 }
 
 describe("the log of a server's elections", () => {
+  it("says why a leader steps down", () => {
+    const { enter } = createLog();
+    enter("leader", 2);
+    assert.deepEqual(enter("follower", 2, { stepDown: "no-majority" }), [
+      "warn failed to contact quorum of nodes, stepping down: term=2",
+      "info entering follower state: follower=Node at 10.0.0.1:8300 [Follower] leader=",
+    ]);
+  });
+
   it("tells of the first one: follower, candidate, the votes, leader, followers", () => {
     const { log, said, enter, servers } = createLog();
     log.onStart();
