@@ -14,6 +14,13 @@ describe("a comparison's figures", () => {
     assert.equal(ratio("MiB", 50, 100), 2);
   });
 
+  it("failures are those of the worst round, and none have no ratio", () => {
+    const figures = new Figures();
+    for (const value of [0, 4, 0]) figures.add("node", { name: "lost", unit: "count", value });
+    for (const subject of ["bun", "Consul"]) figures.add(subject, { name: "lost", unit: "count", value: 0 });
+    assert.equal(figures.table(["node", "bun", "Consul"], "Consul").split("\n")[2], "| lost (count) | 4 | 0 | 0 | 0.00 | – |");
+  });
+
   it("the table has the medians of all rounds, the ratios of each runtime, and gaps where a measurement failed", () => {
     const figures = new Figures();
     for (const value of [900, 1000, 5000]) figures.add("node", { name: "put", unit: "/s", value });

@@ -1,7 +1,10 @@
 /** The measured figures, and the table that compares them. */
 
-/** Higher is better for "/s". Lower is better for all other units. */
-export type Unit = "/s" | "ms" | "s" | "µs" | "KiB" | "MiB" | "%" | "% of a core";
+/**
+ * Higher is better for "/s". Lower is better for all other units. A "count" is one of failures: the
+ * table shows its worst round, because a median would hide a round that went wrong.
+ */
+export type Unit = "/s" | "ms" | "s" | "µs" | "KiB" | "MiB" | "%" | "% of a core" | "answers" | "count";
 
 export interface Figure {
   readonly name: string;
@@ -51,11 +54,15 @@ export class Figures {
       ["---", ...subjects.map(() => "---:"), ...ours.map(() => "---:")],
     ];
     for (const [title, { unit, bySubject }] of this.#rows) {
-      const middle = (subject: string): number | undefined => median(bySubject.get(subject) ?? []);
+      const middle = (subject: string): number | undefined => {
+        const values = bySubject.get(subject) ?? [];
+        return unit === "count" && values.length > 0 ? Math.max(...values) : median(values);
+      };
       const peers = middle(peer);
       const ratios = ours.map((subject) => {
         const own = middle(subject);
-        return own === undefined || peers === undefined ? missing : ratio(unit, own, peers).toFixed(2);
+        const times = own === undefined || peers === undefined ? Number.NaN : ratio(unit, own, peers);
+        return Number.isFinite(times) ? times.toFixed(2) : missing;
       });
       lines.push([title, ...subjects.map((subject) => readable(middle(subject))), ...ratios]);
     }
@@ -63,7 +70,7 @@ export class Figures {
   }
 }
 
-/** Shown if a measurement failed or was not made. */
+/** Shown if a measurement failed or was not made, and for a ratio that would divide by zero. */
 const missing = "–";
 
 /** Rounds to three significant digits, but never rounds whole numbers above 100. */

@@ -3,7 +3,7 @@
  * this process ends, for whatever reason, tests/support kills the servers and removes their
  * folders.
  *
- * usage: measure.mjs FAMILY COMMAND SECONDS      COMMAND: scripts/consul, or the real Consul
+ * usage: measure.mjs FAMILY COMMAND SECONDS SCALE SEED      COMMAND: scripts/consul, or the real Consul
  */
 import { acl } from "./acl.ts";
 import { agent } from "./agent.ts";
@@ -19,12 +19,18 @@ import { kvRead } from "./kv-read.ts";
 import { kvWrite } from "./kv-write.ts";
 import { limit } from "./limit.ts";
 import { memory } from "./memory.ts";
+import { productionAgent } from "./production/agent.ts";
+import { productionCluster } from "./production/cluster.ts";
+import { productionConnect } from "./production/connect.ts";
 import type { FamilyName } from "./side-by-side.ts";
 import { startup } from "./startup.ts";
 import type { Terms } from "./terms.ts";
 import { watch } from "./watch.ts";
 
 const families: Readonly<Record<FamilyName, (terms: Terms) => AsyncGenerator<Figure>>> = {
+  "production-cluster": productionCluster,
+  "production-agent": productionAgent,
+  "production-connect": productionConnect,
   "kv-write": kvWrite,
   "kv-read": kvRead,
   limit,
@@ -45,9 +51,10 @@ const families: Readonly<Record<FamilyName, (terms: Terms) => AsyncGenerator<Fig
 // The process that wanted the figures has ended.
 process.once("disconnect", () => process.exit(1));
 
-const [family, command, seconds] = process.argv.slice(2) as [FamilyName, string, string];
+const [family, command, seconds, scale, seed] = process.argv.slice(2) as [FamilyName, string, string, string, string];
+const terms = { command, seconds: Number(seconds), scale: Number(scale), seed: Number(seed) };
 try {
-  for await (const figure of families[family]({ command, seconds: Number(seconds) }))
+  for await (const figure of families[family](terms))
     await new Promise((sent) => process.send?.(figure, undefined, undefined, sent));
   process.exit(0);
 } catch (error) {

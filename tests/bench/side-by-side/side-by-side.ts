@@ -14,8 +14,12 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { findPeer } from "../../support/peer.ts";
 import { type Figure, Figures } from "./figures.ts";
+import type { Terms } from "./terms.ts";
 
+/** The parts of the family `production`. Each is a measurement of its own. */
+const production = ["production-cluster", "production-agent", "production-connect"] as const;
 const families = [
+  ...production,
   "kv-write",
   "kv-read",
   "limit",
@@ -41,6 +45,8 @@ const runtimes = ["node", "bun", "deno"] as const;
  */
 const besidesMax = 600;
 const loadsMax = 40;
+/** The production workload has a fixed amount of work instead, which is large at scale 1. */
+const productionSecondsMax = 2400;
 const peerName = "Consul";
 const root = process.env["TEST_ROOT"] as string;
 
@@ -75,12 +81,12 @@ function end(measurement: ChildProcess): void {
 function measure(
   family: FamilyName,
   subject: Subject,
-  seconds: number,
+  { seconds, scale, seed }: Omit<Terms, "command">,
   take: (figure: Figure) => void,
 ): Promise<string | undefined> {
   const program = join(dirname(fileURLToPath(import.meta.url)), "measure.mjs");
   return new Promise((resolve) => {
-    const child = spawn(process.execPath, [program, family, subject.command, String(seconds)], {
+    const child = spawn(process.execPath, [program, family, subject.command, ...[seconds, scale, seed].map(String)], {
       stdio: ["ignore", "ignore", "pipe", "ipc"],
       env: { ...process.env, ...subject.environment, CONSUL_AS_BUILT: "1" },
       // The measurement gets its own process group. So its load generator ends together with it,
@@ -90,7 +96,7 @@ function measure(
     current = child;
     let said = "";
     let late = false;
-    const secondsMax = besidesMax + loadsMax * seconds;
+    const secondsMax = family.startsWith("production") ? productionSecondsMax : besidesMax + loadsMax * seconds;
     const timer = setTimeout(() => {
       late = true;
       end(child);
@@ -115,7 +121,7 @@ function refuse(reason: string): never {
 function options() {
   const text = { type: "string" } as const;
   try {
-    return parseArgs({ options: { runtimes: text, only: text, rounds: text, seconds: text } }).values;
+    return parseArgs({ options: { runtimes: text, only: text, rounds: text, seconds: text, scale: text, seed: text } }).values;
   } catch (error) {
     return refuse((error as Error).message);
   }
@@ -132,10 +138,17 @@ function count(option: string, value: string): number {
   return /^[1-9]\d{0,3}$/.test(value) ? Number(value) : refuse(`--${option}: '${value}' is not a number from 1 to 9999`);
 }
 
+function scaleOf(value: string): number {
+  const scale = Number(value);
+  return scale >= 0.01 && scale <= 10 ? scale : refuse(`--scale: '${value}' is not a number from 0.01 to 10`);
+}
+
 const given = options();
 const rounds = count("rounds", given.rounds ?? "3");
 const seconds = count("seconds", given.seconds ?? "5");
-const measured = chosen("only", families, given.only);
+const terms = { seconds, scale: scaleOf(given.scale ?? "0.2"), seed: count("seed", given.seed ?? "1") };
+const only = given.only?.split(",").flatMap((name) => (name === "production" ? production : [name]));
+const measured = chosen("only", families, only?.join(","));
 const subjects: Subject[] = chosen("runtimes", runtimes, given.runtimes).map((name) => ({
   name,
   command: join(root, "scripts/consul"),
@@ -154,7 +167,7 @@ for (let round = 1; round <= rounds; round++) {
     for (const subject of subjects) {
       if (interrupted) break;
       console.error(`round ${round} of ${rounds}: ${family}, ${subject.name}`);
-      const failure = await measure(family, subject, seconds, (figure) => figures.add(subject.name, figure));
+      const failure = await measure(family, subject, terms, (figure) => figures.add(subject.name, figure));
       if (failure === undefined || interrupted) continue;
       failures++;
       console.error(`FAILED ${family}, ${subject.name}: ${failure}`);

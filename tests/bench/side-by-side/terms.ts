@@ -7,6 +7,10 @@ export interface Terms {
   readonly command: string;
   /** The duration of each period of load. */
   readonly seconds: number;
+  /** The size of the production workload. Scale 1 has 5,000 nodes. */
+  readonly scale: number;
+  /** Decides the catalog and the requests of the production workload. */
+  readonly seed: number;
 }
 
 /**

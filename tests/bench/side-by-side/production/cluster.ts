@@ -1,0 +1,133 @@
+/**
+ * Measures a cluster with many services, many tokens and constant change. The amount of work and
+ * its rates are fixed, so the CPU times of two programs can be compared.
+ *
+ *   load the catalog ─► each kind of request alone ─► watchers ─► the day ─► lists ─► recovery
+ */
+import { setTimeout as pause } from "node:timers/promises";
+import type { RunningAgent } from "../../../support/program.ts";
+import type { Figure } from "../figures.ts";
+import type { Terms } from "../terms.ts";
+import { inventCatalog, type Service, seeded } from "./catalog.ts";
+import { type Deployment, deploy, fill, raftOf } from "./deployment.ts";
+import { call } from "./http.ts";
+import { figure, Meter, peakOf, probeStalls, spread, sum } from "./meters.ts";
+import { becomes, evenly, inParallel } from "./pace.ts";
+import { recovery } from "./recovery.ts";
+import { Traffic } from "./traffic.ts";
+import { Watchers } from "./watchers.ts";
+
+const daySeconds = 30;
+/** A change that a watcher has not seen this long after the day counts as missed. */
+const lateSecondsMax = 20;
+
+export async function* productionCluster({ command, scale, seed }: Terms): AsyncGenerator<Figure> {
+  const random = seeded(seed);
+  const catalog = inventCatalog(random, scale);
+  const deployment = await deploy(command);
+  yield* fill(deployment, catalog);
+  const traffic = new Traffic(deployment, catalog, random);
+  yield* alone(deployment, traffic);
+
+  const { servers, clients, agents, firstTerm } = deployment;
+  const watchers = new Watchers(traffic);
+  const starting = new Meter(agents);
+  await watchers.start(deployment, catalog.services, Math.round(3000 * Math.min(1, scale)));
+  await pause(2000);
+  const started = starting.stop();
+  yield figure("watchers start: CPU of the servers", "s", started.cpu(...servers) / 1000);
+  yield figure("watchers start: CPU of a client agent", "s", started.cpu(...clients) / 2000);
+  const waiting = new Meter(agents);
+  await pause(5000);
+  const { wall, cpu } = waiting.stop();
+  yield figure("watchers wait: CPU of the servers", "% of a core", (100 * cpu(...servers)) / wall);
+  yield figure("watchers wait: CPU of a client agent", "% of a core", (50 * cpu(...clients)) / wall);
+
+  yield* day(deployment, traffic, watchers);
+  watchers.stop();
+  yield* lists(deployment, traffic);
+  yield figure("elections under load", "count", (await raftOf(servers[0])).term - firstTerm);
+  yield* recovery(deployment, traffic, catalog.services.at(-1) as Service);
+  yield figure("elections in all", "count", (await raftOf(servers[0])).term - firstTerm);
+  yield* traffic.failures();
+}
+
+/** The CPU time for one request of each kind, while nothing else happens. */
+async function* alone({ servers, clients, agents, tokens }: Deployment, traffic: Traffic): AsyncGenerator<Figure> {
+  const client = (at: number) => clients[at % 2] as RunningAgent;
+  const largest = async (at: number) =>
+    traffic.succeeded("read", await call(client(at), "GET", "/v1/health/service/svc-1?stale", { token: tokens[at] as string }));
+  // Warms up code, connections and tokens.
+  await inParallel({ width: 4, count: 600 }, (at) => (at % 2 === 1 ? traffic.lookUp() : traffic.read()));
+  for (const [name, count, job] of [
+    ["one DNS question", 800, (at: number) => traffic.lookUp(client(at))],
+    ["one health read", 400, (at: number) => traffic.read(client(at))],
+    ["one read of the largest service", 6, largest],
+    ["one change that nobody watches", 300, () => traffic.change()],
+  ] as const) {
+    const meter = new Meter(agents);
+    await inParallel({ width: 4, count }, job);
+    const { cpu } = meter.stop();
+    yield figure(`${name}: CPU of the client agent`, "ms", cpu(...clients) / count);
+    yield figure(`${name}: CPU of the servers`, "ms", cpu(...servers) / count);
+  }
+}
+
+/** Changes, DNS questions and reads together. "A client agent" is the mean of the two. */
+async function* day({ servers, clients, agents }: Deployment, traffic: Traffic, watchers: Watchers): AsyncGenerator<Figure> {
+  for (const times of Object.values(traffic.times)) times.length = 0;
+  watchers.wakes = 0;
+  watchers.bytes = 0;
+  const probes = [...servers, ...clients].map(probeStalls);
+  const meter = new Meter(agents);
+  await Promise.all([
+    evenly({ count: 200, seconds: daySeconds }, () => traffic.change()),
+    evenly({ count: 600, seconds: daySeconds }, () => traffic.lookUp()),
+    evenly({ count: 100, seconds: daySeconds }, () => traffic.read()),
+  ]);
+  await becomes(() => watchers.unseen === 0, lateSecondsMax);
+  const { wall, cpu } = meter.stop();
+  yield figure("day: changes that a watcher missed", "count", watchers.unseen);
+  const stalls = await Promise.all(probes.map((stop) => stop()));
+  yield figure("day: duration", "s", wall / 1000);
+  yield figure("day: CPU of all five agents", "s", cpu(...agents) / 1000);
+  yield figure("day: CPU of the servers", "s", cpu(...servers) / 1000);
+  yield figure("day: CPU of the leader", "s", cpu(servers[0]) / 1000);
+  yield figure("day: CPU of a client agent", "s", cpu(...clients) / 2000);
+  for (const [kind, times] of Object.entries(traffic.times)) yield* spread(`day: ${kind}`, times);
+  yield* spread("day: change to a watcher", watchers.delays.others);
+  yield* spread("day: change to a watcher of the largest service", watchers.delays.largest);
+  yield figure("day: answers to watchers", "answers", watchers.wakes);
+  yield figure("day: sent to watchers", "MiB", watchers.bytes / 2 ** 20);
+  yield figure("day: longest stall of a client agent", "ms", sum(stalls.slice(servers.length)) / 2);
+  yield figure("day: longest stall of the leader", "ms", stalls[0] as number);
+  yield figure("day: longest stall of any agent", "ms", Math.max(...stalls));
+  yield figure("day: peak memory of a client agent", "MiB", sum(clients.map(peakOf)) / 2);
+  yield figure("day: peak memory of the leader", "MiB", peakOf(servers[0]));
+  yield figure("day: peak memory of a follower", "MiB", peakOf(servers[2]));
+}
+
+/** The lists that routers and monitors ask for. A change precedes each request. */
+async function* lists({ servers, clients: [client], agents, tokens }: Deployment, traffic: Traffic): AsyncGenerator<Figure> {
+  for (const [path, count] of [
+    ["/v1/catalog/services", 3],
+    ["/v1/catalog/nodes", 3],
+    ["/v1/health/state/critical", 3],
+    ["/v1/health/state/any", 1],
+    ["/v1/internal/ui/services", 1],
+  ] as const) {
+    const stall = probeStalls(client);
+    const meter = new Meter(agents);
+    for (const token of tokens.slice(0, count)) {
+      await traffic.change();
+      traffic.succeeded(path, await call(client, "GET", path, { token }));
+    }
+    const { cpu } = meter.stop();
+    yield figure(`\`${path}\`: CPU of the servers`, "ms", cpu(...servers) / count);
+    yield figure(`\`${path}\`: CPU of the client agent`, "ms", cpu(client) / count);
+    yield figure(`\`${path}\`: longest stall of the client agent`, "ms", await stall());
+  }
+  yield figure("after the lists: peak memory of the leader", "MiB", peakOf(servers[0]));
+  yield figure("after the lists: peak memory of a follower", "MiB", peakOf(servers[2]));
+  yield figure("after the lists: peak memory of the client agent", "MiB", peakOf(client));
+}

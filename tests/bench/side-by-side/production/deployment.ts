@@ -1,0 +1,77 @@
+/** Three servers and two client agents, with their tokens and their catalog. */
+import { setTimeout as pause } from "node:timers/promises";
+import type { RunningAgent } from "../../../support/program.ts";
+import type { Figure } from "../figures.ts";
+import { memoryOf } from "../process.ts";
+import { type Catalog, checksOf, type Instance, instancesPerNode, serviceOf } from "./catalog.ts";
+import { must } from "./http.ts";
+import { figure, Meter } from "./meters.ts";
+import { inParallel } from "./pace.ts";
+import { Site, serves } from "./site.ts";
+
+export interface Deployment {
+  readonly site: Site;
+  /** The leader comes first. */
+  readonly servers: readonly [RunningAgent, RunningAgent, RunningAgent];
+  readonly clients: readonly [RunningAgent, RunningAgent];
+  readonly agents: readonly RunningAgent[];
+  /** Each has the identity of another service. */
+  readonly tokens: readonly string[];
+  /** The token that may change the whole catalog. */
+  readonly deployer: string;
+  readonly firstTerm: number;
+}
+
+export async function deploy(command: string): Promise<Deployment> {
+  const site = new Site(command);
+  const joining = { retry_join: [1, 2, 3].map((host) => site.addressOf(host)) };
+  const server = (host: number) => site.start(host, "server", { bootstrap_expect: 3, ...joining });
+  const [servers, clients] = await Promise.all([
+    Promise.all([server(1), server(2), server(3)]),
+    Promise.all([site.start(4, "client", joining), site.start(5, "client", joining)]),
+  ]);
+  const agents = [...servers, ...clients];
+  for (const agent of agents) await serves(agent);
+  const leading = await must<string>(servers[0], "GET", "/v1/status/leader");
+  const leads = ({ address }: RunningAgent): number => Number(leading.startsWith(`${address}:`));
+  const [leader] = servers.sort((left, right) => leads(right) - leads(left));
+  const firstTerm = (await raftOf(leader)).term;
+
+  const create = async (token: object) => (await must<{ SecretID: string }>(leader, "PUT", "/v1/acl/token", token)).SecretID;
+  const tokens: string[] = [];
+  await inParallel({ width: 8, count: 500 }, async (at) => {
+    tokens[at] = await create({ ServiceIdentities: [{ ServiceName: `svc-${at + 1}` }] });
+  });
+  const rules = 'node_prefix "node-" { policy = "write" }\nservice_prefix "svc-" { policy = "write" }';
+  await must(leader, "PUT", "/v1/acl/policy", { Name: "deploy", Rules: rules });
+  const deployer = await create({ Policies: [{ Name: "deploy" }] });
+  for (const client of clients) await must(client, "PUT", "/v1/agent/token/default", { Token: tokens[0] });
+  return { site, servers, clients, agents, tokens, deployer, firstTerm };
+}
+
+/** Registers the catalog, in transactions of two nodes. */
+export async function* fill({ servers }: Deployment, { nodes, instances }: Catalog): AsyncGenerator<Figure> {
+  const [leader, , follower] = servers;
+  const operationsOf = (at: number): object[] => [
+    { Node: { Verb: "set", Node: nodes[at] } },
+    ...Array.from({ length: instancesPerNode }, (_, turn) => instances[at + turn * nodes.length] as Instance).flatMap((one) => [
+      { Service: { Verb: "set", Node: one.node.Node, Service: serviceOf(one) } },
+      ...checksOf(one).map((check) => ({ Check: { Verb: "set", Check: check } })),
+    ]),
+  ];
+  const meter = new Meter(servers);
+  await inParallel({ width: 8, count: Math.ceil(nodes.length / 2) }, (pair) =>
+    must(leader, "PUT", "/v1/txn", [2 * pair, 2 * pair + 1].filter((at) => at < nodes.length).flatMap(operationsOf)),
+  );
+  const { wall, cpu } = meter.stop();
+  yield figure("loading the catalog", "s", wall / 1000);
+  yield figure("loading the catalog: CPU of the servers", "s", cpu(...servers) / 1000);
+  await pause(5000);
+  yield figure("after loading: memory of the leader", "MiB", memoryOf(leader.pid) / 1024);
+  yield figure("after loading: memory of a follower", "MiB", memoryOf(follower.pid) / 1024);
+}
+
+export async function raftOf(server: RunningAgent): Promise<{ readonly term: number; readonly applied: number }> {
+  const { raft } = (await must<{ Stats: { raft: Record<string, string> } }>(server, "GET", "/v1/agent/self")).Stats;
+  return { term: Number(raft["term"]), applied: Number(raft["applied_index"]) };
+}
