@@ -127,11 +127,15 @@ describe("the servers of a Consul cluster under load", { skip }, () => {
     await application.progresses();
     console.log(`${move}: the longest pause between two writes was ${Math.round(application.pause)} ms`);
     application.pause = 0;
+    // Consul's leader takes writes before its CA is ready. Once that signs, the roots must still be
+    // the old ones, so the key has moved.
+    await insist(
+      () => client.request("GET", `/v1/agent/connect/ca/leaf/${move}`),
+      ({ status }) => status === 200,
+    );
     assert.deepEqual(application.wrong, []);
     assert.deepEqual(await state(), original);
     assert.deepEqual([await isAllowed("web"), await isAllowed("intruder")], [true, false]);
-    // The old root signs, so its key has moved.
-    await client.json(`/v1/agent/connect/ca/leaf/${move}`);
   }
 
   before(async () => {
