@@ -110,7 +110,16 @@ describe("the servers of a Consul cluster under load", { skip }, () => {
     ...["/v1/kv/app/lock", "/v1/session/list", "/v1/catalog/service/db", "/v1/health/node/ext", "/v1/query"],
     ...["/v1/acl/roles", "/v1/config/service-defaults/db", "/v1/connect/ca/roots", "/v1/operator/autopilot/configuration"],
   ];
-  const state = () => Promise.all(compared.map((path) => client.json(path)));
+  /** Consul takes writes before its CA is ready, and before its ACLs leave the legacy mode. */
+  async function get(path: string): Promise<unknown> {
+    const answer = await insist(
+      () => client.request("GET", path),
+      ({ status }) => status < 500,
+    );
+    assert.equal(answer.status, 200, `${path}: ${answer.body}`);
+    return JSON.parse(answer.body);
+  }
+  const state = () => Promise.all(compared.map((path) => get(path)));
   let original: unknown[];
 
   async function put(path: string, body: unknown, method = "PUT") {
@@ -121,18 +130,14 @@ describe("the servers of a Consul cluster under load", { skip }, () => {
     return JSON.parse(answer.body || "null");
   }
   const isAllowed = async (source: string) =>
-    ((await client.json(`/v1/connect/intentions/check?source=${source}&destination=db`)) as { Allowed: boolean }).Allowed;
+    ((await get(`/v1/connect/intentions/check?source=${source}&destination=db`)) as { Allowed: boolean }).Allowed;
 
   async function expectUndisturbed(move: string): Promise<void> {
     await application.progresses();
     console.log(`${move}: the longest pause between two writes was ${Math.round(application.pause)} ms`);
     application.pause = 0;
-    // Consul's leader takes writes before its CA is ready. Once that signs, the roots must still be
-    // the old ones, so the key has moved.
-    await insist(
-      () => client.request("GET", `/v1/agent/connect/ca/leaf/${move}`),
-      ({ status }) => status === 200,
-    );
+    // Once the CA signs, the roots must still be the old ones, so its key has moved.
+    await get(`/v1/agent/connect/ca/leaf/${move}`);
     assert.deepEqual(application.wrong, []);
     assert.deepEqual(await state(), original);
     assert.deepEqual([await isAllowed("web"), await isAllowed("intruder")], [true, false]);
@@ -152,8 +157,8 @@ describe("the servers of a Consul cluster under load", { skip }, () => {
     await put("/v1/connect/intentions", { SourceName: "web", DestinationName: "db", Action: "allow" }, "POST");
     const [holder, contender] = [await put("/v1/session/create", {}), await put("/v1/session/create", {})];
     assert.equal(await put(`/v1/kv/app/lock?acquire=${holder.ID}`, "first"), true);
-    const voters = async () => (await client.json("/v1/status/peers")) as string[];
-    const instances = async () => (await client.json("/v1/health/service/web?passing&consistent")) as unknown[];
+    const voters = async () => (await get("/v1/status/peers")) as string[];
+    const instances = async () => (await get("/v1/health/service/web?passing&consistent")) as unknown[];
     await insist(voters, ({ length }) => length === 3);
     await insist(instances, ({ length }) => length === 1);
     // A server of Consul refuses ACL calls until it has noticed that all others have today's ACLs.
@@ -162,6 +167,9 @@ describe("the servers of a Consul cluster under load", { skip }, () => {
         () => server.request("GET", "/v1/acl/roles?stale"),
         ({ status }) => status === 200,
       );
+    const nodes = async () => (await get("/v1/catalog/nodes")) as unknown[];
+    await insist(nodes, ({ length }) => length === 5);
+    await get("/v1/agent/connect/ca/leaf/first");
     original = await state();
     application = new Application(client, contender.ID, token.SecretID);
     await application.progresses();
