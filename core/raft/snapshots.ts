@@ -8,6 +8,10 @@
  *
  * The driver reads and writes the contents of snapshots (snapshot-transfer.ts). The machine knows
  * only which index they reach.
+ *
+ * All servers apply the same entries, and would all slow down for a snapshot at the same moment. So
+ * each draws a jitter. It delays a snapshot by up to one interval, as in Consul. The limit in bytes
+ * protects the memory, so there the jitter brings a snapshot forward instead.
  */
 import { assert } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
@@ -17,24 +21,36 @@ import type { Progress } from "./progress.ts";
 import { acknowledge, configurationChanged } from "./replication.ts";
 import type { RaftState } from "./state.ts";
 
+/** The share of the limit in bytes by which the jitter can bring a snapshot forward. */
+const bytesJitterMax = 1 / 4;
+
 export function onApplied(raft: RaftState, index: LogIndex): void {
   const { log, limits } = raft;
   raft.appliedBytes += log.bytesBetween(log.applied, index, Number.POSITIVE_INFINITY);
   log.appliedTo(index);
   raft.appliedAt = raft.now;
+  const many = log.applied - log.snapshot >= limits.snapshotThreshold;
+  if (!many) raft.belowThresholdAt = raft.now;
   if (raft.snapshotRequested) return;
-  const many = log.applied - log.snapshot >= limits.snapshotThreshold && raft.now >= raft.snapshotAt + limits.snapshotInterval;
+  const jitter = jitterOf(raft);
+  const dueAt = Math.max(raft.snapshotAt + limits.snapshotInterval, raft.belowThresholdAt) + jitter * limits.snapshotInterval;
   const bytesMax = Math.min(limits.snapshotBytesThreshold, Math.max(limits.snapshotBytesMin, raft.snapshotBytes));
-  if (many || raft.appliedBytes >= bytesMax) requestSnapshot(raft);
+  if ((many && raft.now >= dueAt) || raft.appliedBytes >= bytesMax * (1 - jitter * bytesJitterMax)) requestSnapshot(raft);
+}
+
+function jitterOf(raft: RaftState): number {
+  return raft.membership.servers.length > 1 ? raft.snapshotJitter : 0;
 }
 
 /**
  * When a snapshot becomes due if nothing more is applied until then. Infinity when the log has
  * grown too little.
  */
-export function quietSnapshotAt({ log, limits, snapshotRequested, appliedAt, appliedBytes, snapshotBytes }: RaftState): Millis {
+export function quietSnapshotAt(raft: RaftState): Millis {
+  const { log, limits, snapshotRequested, appliedAt, appliedBytes, snapshotBytes } = raft;
   const worthIt = 4 * (log.applied - log.snapshot) >= limits.snapshotThreshold && 4 * appliedBytes >= snapshotBytes;
-  return worthIt && !snapshotRequested ? appliedAt + limits.snapshotQuiet : Number.POSITIVE_INFINITY;
+  if (!worthIt || snapshotRequested) return Number.POSITIVE_INFINITY;
+  return appliedAt + limits.snapshotQuiet + jitterOf(raft) * limits.snapshotInterval;
 }
 
 export function requestSnapshot(raft: RaftState): void {
@@ -51,6 +67,7 @@ export function onSnapshotTaken(raft: RaftState, index: LogIndex, size: number):
   raft.snapshotBytes = size;
   raft.snapshotRequested = false;
   raft.snapshotAt = raft.now;
+  raft.drawSnapshotJitter();
   if (index <= log.snapshot) return; // a newer snapshot from a leader was installed meanwhile
   log.snapshotTo(index);
   raft.appliedBytes = log.bytesBetween(index, log.applied, Number.POSITIVE_INFINITY);

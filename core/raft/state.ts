@@ -164,6 +164,11 @@ export class RaftState {
   snapshotBytes: number;
   /** When this server's last snapshot was taken; before the first, when the server started. */
   snapshotAt: Millis;
+  /** When entries were last applied without reaching the threshold for a snapshot. */
+  belowThresholdAt: Millis;
+  /** From 0 to 1, for the next snapshot: see snapshots.ts. */
+  snapshotJitter = 0;
+  readonly #snapshotRandom: Random;
 
   messages: RaftMessage[] = [];
   /** Messages of a term that is not durable yet. */
@@ -188,6 +193,13 @@ export class RaftState {
     this.snapshotAt = options.now;
     this.snapshotBytes = options.snapshotBytes;
     this.appliedAt = options.now;
+    this.belowThresholdAt = options.now;
+    this.#snapshotRandom = options.random.fork("snapshots");
+    this.drawSnapshotJitter();
+  }
+
+  drawSnapshotJitter(): void {
+    this.snapshotJitter = between(this.#snapshotRandom, 0, 1);
   }
 
   get isVoter(): boolean {

@@ -47,8 +47,8 @@ Servers:
   performance.rpc_hold_timeout: How long a request waits for a leader or a server before it fails.
   raft_snapshot_threshold: The number of new log entries after which a server takes a snapshot. 0 means
     16,384. An idle server takes one at a quarter of this number.
-  raft_snapshot_interval: How often a server checks whether it should take a snapshot. 0 means 30
-    seconds.
+  raft_snapshot_interval: The least time between two snapshots of a busy server. In a cluster, each
+    server also delays a snapshot at random by up to this time. 0 means 30 seconds.
   raft_trailing_logs: The number of log entries that a server keeps after a snapshot, so that a slow
     follower can catch up without one. 0 means 10,240.
   session_ttl_min: The shortest TTL that a session may have. 0 means 10 seconds.

@@ -4,21 +4,21 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { constantRandom } from "../../support/virtual-clock.ts";
 
 /**
- * A server that is alone in its group, and applies one entry of 100 bytes each time it is told to.
- * It tells when a snapshot is due.
+ * The only voter of its group, which applies entries of 100 bytes when it is told to. It tells when
+ * a snapshot is due. `drawn` is the value of its random numbers.
  */
 class Lone {
   readonly #machine: RaftMachine;
   #proposals = 0;
 
-  constructor(limits: Partial<RaftLimits>) {
+  constructor(limits: Partial<RaftLimits>, { drawn = 0, others = [] as readonly string[] } = {}) {
     this.#machine = new RaftMachine({
       id: "a",
-      random: constantRandom(),
+      random: constantRandom(drawn),
       timing: raftTiming(1, false),
       limits: { ...defaultLimits, snapshotQuiet: Number.POSITIVE_INFINITY, ...limits },
       restored: { hardState: { term: 0, votedFor: undefined }, entries: [], snapshot: undefined },
-      bootstrap: { servers: [{ id: "a", address: "a:1", voter: true }] },
+      bootstrap: { servers: ["a", ...others].map((id) => ({ id, address: `${id}:1`, voter: id === "a" })) },
       now: 0,
     });
     this.wake(0);
@@ -113,5 +113,41 @@ describe("a snapshot", () => {
     assert.equal(server.wakeAt, Number.POSITIVE_INFINITY);
     server.apply(400, 1);
     assert.equal(server.wake(1400), true);
+  });
+});
+
+describe("servers that apply the same entries", () => {
+  const pair = (limits: Partial<RaftLimits>) => [0.25, 0.75].map((drawn) => new Lone(limits, { drawn, others: ["b"] }));
+
+  it("take their snapshots at different moments within an interval after the threshold", () => {
+    const servers = pair({ snapshotThreshold: 10, snapshotInterval: 1000 });
+    const dueAfter = (now: number, entries: number) => servers.map((server) => server.apply(now, entries));
+    assert.deepEqual(dueAfter(5000, 1), [false, false]);
+    assert.deepEqual(dueAfter(5001, 20), [false, false]);
+    assert.deepEqual(dueAfter(5250, 1), [true, false]);
+    assert.deepEqual(dueAfter(5750, 1), [false, true]);
+  });
+
+  it("take them at different moments after the writes have ended", () => {
+    const servers = pair({ snapshotThreshold: 80, snapshotInterval: 1000, snapshotQuiet: 1000 });
+    for (const server of servers) server.apply(100, 20);
+    const dueAt = (now: number) => servers.map((server) => server.wake(now));
+    assert.deepEqual(dueAt(1349), [false, false]);
+    assert.deepEqual(dueAt(1350), [true, false]);
+    assert.deepEqual(dueAt(1850), [false, true]);
+  });
+
+  it("take them at different sizes of the log, and none beyond the limit", () => {
+    const servers = pair({ snapshotBytesThreshold: 16_000 });
+    const dueAfter = (entries: number) => servers.map((server) => server.apply(100, entries));
+    assert.deepEqual(dueAfter(120), [false, false]);
+    assert.deepEqual(dueAfter(10), [false, true]);
+    assert.deepEqual(dueAfter(20), [true, false]);
+  });
+
+  it("have no jitter if there is only one", () => {
+    const server = new Lone({ snapshotThreshold: 80, snapshotInterval: 1000, snapshotQuiet: 1000 }, { drawn: 0.75 });
+    server.apply(100, 20);
+    assert.equal(server.wakeAt, 1100);
   });
 });
