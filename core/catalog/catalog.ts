@@ -47,7 +47,7 @@ import { applyKv } from "./apply/kv.ts";
 import { deregister, findNodeById, register } from "./apply/nodes.ts";
 import type { Answers, Evaluation, LongEvaluation, Query, QueryKind, QueryOf } from "./model/queries.ts";
 import type { CaRecord } from "./model/ca-records.ts";
-import type { AutopilotRecord, NodeRecord } from "./model/records.ts";
+import type { AutopilotRecord, CheckRecord, NodeRecord } from "./model/records.ts";
 import { CommandRejected } from "./model/command-rejected.ts";
 import { purgeHistory, recordChanges, setHistory, recordLeader } from "./apply/record-changes.ts";
 import { splitCommand } from "./apply/split.ts";
@@ -176,6 +176,16 @@ export class Catalog {
       keys: kv.size,
       tombstones: kv.tombstoneCount,
     };
+  }
+
+  /** The number of different service names. */
+  countServiceNames(): number {
+    return this.#tables.services.countKeys("name");
+  }
+
+  /** The checks with this ID, at most one for each node. Yields undefined for a node without it. */
+  *checksWithId(checkId: string): Generator<CheckRecord | undefined> {
+    for (const { node } of this.#tables.nodes.freeze().values()) yield this.#tables.checks.get(foldedKey(node, checkId));
   }
 
   nodeNamed(name: string): NodeRecord | undefined {

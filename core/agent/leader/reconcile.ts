@@ -16,6 +16,7 @@ import type { Catalog } from "../../catalog/catalog.ts";
 import type { CheckFields, CheckStatus, NodeRecord, ServiceFields } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Logger, Metrics, Sample, Timer } from "../../ports/mod.ts";
+import { Turns } from "../../time/turns.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { Members } from "../members/members.ts";
@@ -106,11 +107,13 @@ export class Reconciliation {
     const members = this.#options.members.members("lan");
     const overtaken = new Set<string>();
     this.#overtaken.add(overtaken);
+    const turns = new Turns(clock);
     for (const member of members) {
+      if (turns.over) await turns.next();
       if (!this.#leading) break;
       if (!overtaken.has(member.name)) await this.#logFailure(member.name, this.#inTurn({ member, reaped: false }));
     }
-    await this.#forgetUnknown(members, overtaken);
+    await this.#forgetUnknown(members, overtaken, turns);
     this.#overtaken.delete(overtaken);
     if (this.#leading) this.#passTime.observe(clock.monotonic() - begun);
   }
@@ -158,13 +161,16 @@ export class Reconciliation {
    * another server led, or none, so no news will come of them. They go only at the second look,
    * because a new leader may not have met everyone yet.
    */
-  async #forgetUnknown(members: readonly Member[], overtaken: ReadonlySet<string>): Promise<void> {
+  async #forgetUnknown(members: readonly Member[], overtaken: ReadonlySet<string>, turns: Turns): Promise<void> {
     if (!this.#leading) return;
     const known = new Set(members.map(({ name }) => name.toLowerCase()));
     const unknownBefore = this.#unknown;
-    const unknown = this.#options.catalog
-      .evaluate({ kind: "checksInState", state: "any" })
-      .answer.flatMap(({ checkId, node }) => (checkId === serfHealthId && !known.has(node.toLowerCase()) ? [node] : []));
+    const unknown: string[] = [];
+    for (const check of this.#options.catalog.checksWithId(serfHealthId)) {
+      if (check?.checkId === serfHealthId && !known.has(check.node.toLowerCase())) unknown.push(check.node);
+      if (turns.over) await turns.next();
+      if (!this.#leading) return;
+    }
     this.#unknown = new Set(unknown);
     if (this.#options.initialRestore.awaitsMembers) return;
     for (const node of unknown) {

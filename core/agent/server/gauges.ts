@@ -19,7 +19,7 @@ export interface GaugesOptions {
   readonly sessions: Pick<Sessions, "size">;
   readonly queryCache: Pick<QueryCache, "counts">;
   readonly config: Pick<AgentConfig, "datacenter">;
-  readonly catalog: Pick<Catalog, "sizes" | "past" | "evaluate">;
+  readonly catalog: Pick<Catalog, "sizes" | "past" | "countServiceNames">;
   readonly members: Pick<Members, "members">;
 }
 
@@ -74,7 +74,7 @@ function usageGauges({ metrics, config, catalog, members }: GaugesOptions): () =
     changesBytes.set(past.changesBytes);
     versionsBytes.set(past.versionsBytes);
     if (calls++ % callsBetweenCounts !== 0) return;
-    services.set(catalog.evaluate<"usage">({ kind: "usage" }).answer.services);
+    services.set(catalog.countServiceNames());
     const all = members.members("lan");
     const serverCount = all.filter(({ tags }) => tags["role"] === "consul").length;
     servers.set(serverCount);

@@ -18,15 +18,10 @@ const meshKinds = [
 
 export function usage(tables: Tables): Evaluation<Answers["usage"]> {
   const mesh: Record<string, number> = Object.fromEntries(meshKinds.map((kind) => [kind, 0]));
-  let services = 0;
+  const services = tables.services.countKeys("name");
   let billable = 0;
-  let last: string | undefined;
   tables.services.scanBy("name", "", ({ service, kind, connectNative }) => {
-    // Instances of one service follow one another.
-    const name = foldedKey(service);
-    if (name !== last) services++;
-    last = name;
-    if (kind === "" && name !== "consul") billable++;
+    if (kind === "" && foldedKey(service) !== "consul") billable++;
     const counted = connectNative ? "connect-native" : kind;
     if (Object.hasOwn(mesh, counted)) mesh[counted] = (mesh[counted] as number) + 1;
   });

@@ -81,6 +81,14 @@ export class Table<Row, Index extends string = never> {
     return this.#index(index).hasPrefix(`${parts.join("\0")}\0`);
   }
 
+  /** The number of different keys in `index`. Skips the rows that share one. */
+  countKeys(index: Index): number {
+    const rows = this.#index(index);
+    let count = 0;
+    for (let key = rows.keyFrom(""); key !== undefined; key = rows.keyFrom(`${key.slice(0, key.indexOf("\0"))}\u0001`)) count++;
+    return count;
+  }
+
   /** Visits the rows whose key in `index` starts with `prefix`. Ends when `visit` returns false. */
   scanBy(index: Index, prefix: string, visit: (row: Row) => boolean | void): void {
     this.#index(index).scan(prefix, (_key, row) => visit(row));
