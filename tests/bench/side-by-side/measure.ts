@@ -22,6 +22,7 @@ import { memory } from "./memory.ts";
 import { productionAgent } from "./production/agent.ts";
 import { productionCluster } from "./production/cluster.ts";
 import { productionConnect } from "./production/connect.ts";
+import { scale as atScale } from "./scale.ts";
 import type { FamilyName } from "./side-by-side.ts";
 import { startup } from "./startup.ts";
 import type { Terms } from "./terms.ts";
@@ -46,6 +47,7 @@ const families: Readonly<Record<FamilyName, (terms: Terms) => AsyncGenerator<Fig
   acl,
   fairness,
   cluster,
+  scale: atScale,
 };
 
 // The process that wanted the figures has ended.

@@ -35,6 +35,7 @@ const families = [
   "acl",
   "fairness",
   "cluster",
+  "scale",
 ] as const;
 export type FamilyName = (typeof families)[number];
 const runtimes = ["node", "bun", "deno"] as const;
@@ -148,7 +149,8 @@ const rounds = count("rounds", given.rounds ?? "3");
 const seconds = count("seconds", given.seconds ?? "5");
 const terms = { seconds, scale: scaleOf(given.scale ?? "0.2"), seed: count("seed", given.seed ?? "1") };
 const only = given.only?.split(",").flatMap((name) => (name === "production" ? production : [name]));
-const measured = chosen("only", families, only?.join(","));
+// The family `scale` takes gigabytes, so it runs only if it is named.
+const measured = chosen("only", families, only?.join(",")).filter((family) => family !== "scale" || only !== undefined);
 const subjects: Subject[] = chosen("runtimes", runtimes, given.runtimes).map((name) => ({
   name,
   command: join(root, "scripts/consul"),
@@ -166,6 +168,7 @@ for (let round = 1; round <= rounds; round++) {
   for (const family of measured) {
     for (const subject of subjects) {
       if (interrupted) break;
+      if (family === "scale" && subject.name === peerName) continue;
       console.error(`round ${round} of ${rounds}: ${family}, ${subject.name}`);
       const failure = await measure(family, subject, terms, (figure) => figures.add(subject.name, figure));
       if (failure === undefined || interrupted) continue;

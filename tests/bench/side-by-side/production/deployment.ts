@@ -50,18 +50,17 @@ export async function deploy(command: string): Promise<Deployment> {
 }
 
 /** Registers the catalog, in transactions of two nodes. */
-export async function* fill({ servers }: Deployment, { nodes, instances }: Catalog): AsyncGenerator<Figure> {
+export async function* fill({ servers }: Deployment, catalog: Catalog): AsyncGenerator<Figure> {
+  const { nodes } = catalog;
   const [leader, , follower] = servers;
-  const operationsOf = (at: number): object[] => [
-    { Node: { Verb: "set", Node: nodes[at] } },
-    ...Array.from({ length: instancesPerNode }, (_, turn) => instances[at + turn * nodes.length] as Instance).flatMap((one) => [
-      { Service: { Verb: "set", Node: one.node.Node, Service: serviceOf(one) } },
-      ...checksOf(one).map((check) => ({ Check: { Verb: "set", Check: check } })),
-    ]),
-  ];
   const meter = new Meter(servers);
   await inParallel({ width: 8, count: Math.ceil(nodes.length / 2) }, (pair) =>
-    must(leader, "PUT", "/v1/txn", [2 * pair, 2 * pair + 1].filter((at) => at < nodes.length).flatMap(operationsOf)),
+    must(
+      leader,
+      "PUT",
+      "/v1/txn",
+      [2 * pair, 2 * pair + 1].filter((at) => at < nodes.length).flatMap((at) => operationsOfNode(catalog, at)),
+    ),
   );
   const { wall, cpu } = meter.stop();
   yield figure("loading the catalog", "s", wall / 1000);
@@ -69,6 +68,17 @@ export async function* fill({ servers }: Deployment, { nodes, instances }: Catal
   await pause(5000);
   yield figure("after loading: memory of the leader", "MiB", memoryOf(leader.pid) / 1024);
   yield figure("after loading: memory of a follower", "MiB", memoryOf(follower.pid) / 1024);
+}
+
+/** The operations of a transaction that register a node with its instances and their checks. */
+export function operationsOfNode({ nodes, instances }: Catalog, at: number): object[] {
+  return [
+    { Node: { Verb: "set", Node: nodes[at] } },
+    ...Array.from({ length: instancesPerNode }, (_, turn) => instances[at + turn * nodes.length] as Instance).flatMap((one) => [
+      { Service: { Verb: "set", Node: one.node.Node, Service: serviceOf(one) } },
+      ...checksOf(one).map((check) => ({ Check: { Verb: "set", Check: check } })),
+    ]),
+  ];
 }
 
 export async function raftOf(server: RunningAgent): Promise<{ readonly term: number; readonly applied: number }> {

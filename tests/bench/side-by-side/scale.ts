@@ -1,0 +1,126 @@
+/**
+ * Measures one server that holds a million keys and 250,000 instances, at scale 1. Memory is the
+ * growth of the resident set, so it includes the garbage and the log that come with the data.
+ *
+ *   keys ─► instances ─► changes ─► snapshot ─► kill, restart        watchers, at a server of their own
+ */
+import { setTimeout as pause } from "node:timers/promises";
+import { type RunningAgent, temporaryFolder } from "../../support/program.ts";
+import type { Figure, Unit } from "./figures.ts";
+import { memoryOf } from "./process.ts";
+import { type Catalog, checksOf, type Instance, instancesPerNode, inventCatalog, seeded } from "./production/catalog.ts";
+import { operationsOfNode } from "./production/deployment.ts";
+import { call } from "./production/http.ts";
+import { peakOf, probeStallsEvery } from "./production/meters.ts";
+import { evenly, inParallel } from "./production/pace.ts";
+import { exchange, openConnection } from "./raw-client.ts";
+import { put, startServer, type Terms } from "./terms.ts";
+
+const [keysAtFullScale, watchersAtFullScale] = [1_000_000, 10_000];
+/** Scale 1 of the production catalog has 50,000 instances. */
+const catalogsAtFullScale = 5;
+const value = Buffer.alloc(100, "x").toString("base64");
+const operationsMax = 128;
+/** One transaction is encoded while the server applies the other. More would count as a stall. */
+const writers = 2;
+/** Milliseconds. */
+const [probeInterval, settled] = [10, 2000];
+
+const keyOf = (at: number): string => `apps/app-${at % 1000}/settings/${at}`;
+const figure = (name: string, unit: Unit, value: number): Figure => ({ name: `scale, ${name}`, unit, value });
+
+export async function* scale(terms: Terms): AsyncGenerator<Figure> {
+  const keys = Math.round(keysAtFullScale * terms.scale);
+  const catalog = inventCatalog(seeded(terms.seed), catalogsAtFullScale * terms.scale);
+  const folder = temporaryFolder();
+  const server = await startServer(terms, folder);
+  yield* growth(server, { what: "key", count: keys }, () => setKeys(server, keys));
+  yield* growth(server, { what: "instance", count: catalog.instances.length }, () => register(server, catalog));
+  yield figure("memory with all data", "MiB", memoryOf(server.pid) / 1024);
+  yield* timed(server, "2,000 changes in 10 s", () => change(server, catalog));
+  yield* timed(server, "saving a snapshot", () => succeed(server, "GET", "/v1/snapshot"));
+  yield figure("peak memory", "MiB", peakOf(server));
+
+  await server.stop();
+  const began = performance.now();
+  const restarted = await startServer(terms, folder);
+  yield figure("killed, start to first write", "s", (performance.now() - began) / 1000);
+  yield figure("peak memory of that start", "MiB", peakOf(restarted));
+  const last = catalog.instances.findLast(({ node }) => node === catalog.nodes.at(-1)) as Instance;
+  if (!(await succeed(restarted, "GET", `/v1/health/service/${last.service.name}`)).includes(last.id))
+    throw new Error("the last instance is lost");
+  await succeed(restarted, "GET", `/v1/kv/${keyOf(keys - 1)}`);
+  await restarted.stop();
+  yield* watchers(terms);
+}
+
+async function* timed(server: RunningAgent, name: string, work: () => Promise<unknown>): AsyncGenerator<Figure> {
+  const stall = probeStallsEvery(probeInterval, server);
+  const began = performance.now();
+  await work();
+  yield figure(name, "s", (performance.now() - began) / 1000);
+  yield figure(`${name}: longest stall`, "ms", await stall());
+}
+
+async function* growth(
+  server: RunningAgent,
+  { what, count }: { readonly what: string; readonly count: number },
+  load: () => Promise<void>,
+): AsyncGenerator<Figure> {
+  const before = memoryOf(server.pid);
+  yield* timed(server, `loading the ${what}s`, load);
+  await pause(settled);
+  yield figure(`memory for each ${what}`, "KiB", (memoryOf(server.pid) - before) / count);
+}
+
+function setKeys(server: RunningAgent, keys: number): Promise<void> {
+  return inParallel({ width: writers, count: Math.ceil(keys / operationsMax) }, (batch) => {
+    const first = batch * operationsMax;
+    const set = (_: unknown, at: number) => ({ KV: { Verb: "set", Key: keyOf(first + at), Value: value } });
+    return succeed(server, "PUT", "/v1/txn", Array.from({ length: Math.min(operationsMax, keys - first) }, set));
+  });
+}
+
+function register(server: RunningAgent, catalog: Catalog): Promise<void> {
+  const nodesMax = Math.floor(operationsMax / (1 + 3 * instancesPerNode));
+  return inParallel({ width: writers, count: Math.ceil(catalog.nodes.length / nodesMax) }, (batch) => {
+    const first = batch * nodesMax;
+    const operations = catalog.nodes.slice(first, first + nodesMax).flatMap((_, at) => operationsOfNode(catalog, first + at));
+    return succeed(server, "PUT", "/v1/txn", operations);
+  });
+}
+
+/** Checks that fail, spread over the catalog. */
+function change(server: RunningAgent, { instances }: Catalog): Promise<void> {
+  const count = 2000;
+  return evenly({ count, seconds: 10 }, (at) => {
+    const instance = instances[Math.floor((at * instances.length) / count)] as Instance;
+    const { Node, Address } = instance.node;
+    const Check = { ...checksOf(instance)[0], Status: "critical" };
+    return succeed(server, "PUT", "/v1/catalog/register", { Node, Address, SkipNodeUpdate: true, Check });
+  });
+}
+
+/** Each watches another key. Beside gigabytes of data and garbage, their memory would not show. */
+async function* watchers(terms: Terms): AsyncGenerator<Figure> {
+  const count = Math.round(watchersAtFullScale * terms.scale);
+  const server = await startServer(terms, temporaryFolder(), `limits { http_max_conns_per_client = ${count + 100} }`);
+  const before = memoryOf(server.pid);
+  const woken: Promise<string>[] = [];
+  await inParallel({ width: 16, count }, async (at) => {
+    const [socket, path] = [await openConnection(server.ports.http), `/v1/kv/${keyOf(at)}`];
+    await exchange(socket, "PUT", path, "before");
+    const index = /X-Consul-Index: (\d+)/.exec(await exchange(socket, "GET", path))?.[1];
+    woken[at] = exchange(socket, "GET", `${path}?index=${index}&wait=5m&raw`);
+  });
+  await pause(settled);
+  yield figure("memory for each watcher", "KiB", (memoryOf(server.pid) - before) / count);
+  await put(server, `/v1/kv/${keyOf(0)}`, "after");
+  if (!(await woken[0])?.endsWith("after")) throw new Error("a watcher did not wait for the change");
+}
+
+async function succeed(server: RunningAgent, method: string, path: string, body?: unknown): Promise<Buffer> {
+  const answer = await call(server, method, path, { body });
+  if (answer.status !== 200) throw new Error(`${method} ${path}: ${answer.status} ${answer.body.subarray(0, 300)}`);
+  return answer.body;
+}
