@@ -62,7 +62,14 @@ export function peerOf(socket: TLSSocket): PeerCertificate {
   return {
     isFor: (name) => ask(false, ([leaf]) => leaf?.checkHost(name, { subject: "never", partialWildcards: false }) !== undefined),
     isFrom: (authorities) => ask(false, (links) => pathTo(links, authorities) !== undefined),
-    uris: () => ask([], ([leaf]) => urisIn(leaf?.subjectAltName ?? "")),
+    uris() {
+      try {
+        // A proxy asks this of every peer, and parsing the chain costs as much as the handshake.
+        return urisIn(socket.getPeerCertificate().subjectaltname ?? "");
+      } catch {
+        return [];
+      }
+    },
   };
 }
 

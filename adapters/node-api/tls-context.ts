@@ -45,6 +45,10 @@ export function contextFor(side: "client" | "server", options: TlsOptions): Secu
   return context;
 }
 
+export function offerOf({ protocols = [] }: TlsOptions): { readonly ALPNProtocols?: string[] } {
+  return protocols.length === 0 ? {} : { ALPNProtocols: [...protocols] };
+}
+
 /** TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA is ECDHE-RSA-AES128-SHA. */
 export function openSslName(suite: string): string {
   return suite.replace(/^TLS_|WITH_|CBC_|(?<=AES)_|(?<=POLY1305)_SHA256/g, "").replaceAll("_", "-");

@@ -11,8 +11,9 @@ import { type Authorities, SystemRoots } from "./system-roots.ts";
 import { inspection, peerOf, unverifiedPeer } from "./peer-certificate.ts";
 import { grantedEnvironment } from "./permissions.ts";
 import { SocketStream } from "./socket-stream.ts";
-import { contextFor, openSslName } from "./tls-context.ts";
+import { contextFor, offerOf, openSslName } from "./tls-context.ts";
 import { checkAgain, needsSecondCheck } from "./tls-second-check.ts";
+import { serverHandshake } from "./tls-server.ts";
 
 const tls = builtin<typeof import("node:tls")>("node:tls");
 const net = builtin<typeof import("node:net")>("node:net");
@@ -72,7 +73,9 @@ export async function handshake(
     const socket = await withTimeout(
       clock,
       handshakeTimeoutOf(options),
-      side === "client" ? clientHandshake(dependencies, options, trusted) : serverHandshake(dependencies, options),
+      side === "client"
+        ? clientHandshake(dependencies, options, trusted)
+        : serverHandshake(dependencies, options, handshakeTimeoutOf(options)),
       "i/o timeout",
     );
     dependencies.allowHalfOpen = true;
@@ -122,10 +125,6 @@ async function verifiedPeer(
   }
 }
 
-function offerOf({ protocols = [] }: TlsOptions): { readonly ALPNProtocols?: string[] } {
-  return protocols.length === 0 ? {} : { ALPNProtocols: [...protocols] };
-}
-
 function clientHandshake(dependencies: Duplex, options: TlsOptions, trusted: Authorities | undefined): Promise<TLSSocket> {
   const { serverName, verifyPeer } = options;
   return new Promise((resolve, reject) => {
@@ -144,30 +143,6 @@ function clientHandshake(dependencies: Duplex, options: TlsOptions, trusted: Aut
     // This listener stays, because an error after the refusal would have no other one.
     socket.on("error", reject);
     socket.once("close", () => reject(new Error("EOF")));
-  });
-}
-
-/**
- * Gives the connection to a server that never listens. Only tls.Server checks a client's
- * certificate.
- */
-function serverHandshake(dependencies: Duplex, options: TlsOptions): Promise<TLSSocket> {
-  return new Promise((resolve, reject) => {
-    if (options.certificatePem === undefined) return reject(new Error("no certificates configured"));
-    const server = tls().createServer({
-      ca: [],
-      requestCert: options.verifyPeer || options.asksPeer === true,
-      rejectUnauthorized: options.verifyPeer,
-      handshakeTimeout: handshakeTimeoutOf(options),
-      ...offerOf(options),
-    });
-    // No option gives a server a context. If a runtime renames this field, all handshakes fail.
-    Object.assign(server, { _sharedCreds: contextFor("server", options) });
-    // An error must find a listener while the peer is checked.
-    server.once("secureConnection", (socket) => resolve(socket.on("error", reject)));
-    server.on("tlsClientError", reject);
-    dependencies.once("close", () => reject(new Error("EOF")));
-    server.emit("connection", dependencies);
   });
 }
 
