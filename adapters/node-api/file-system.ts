@@ -2,17 +2,20 @@
  * The calls of node:fs that the storage uses, and functions built on them. Tests pass in their own
  * calls, which fail one after the other (tests/runtimes/disk-faults.test.ts).
  */
-import { constants, promises as fs } from "node:fs";
+import { closeSync, constants, fstatSync, openSync, promises as fs, readSync, type Stats } from "node:fs";
 import { dirname } from "node:path";
+import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { errnoOf, goText } from "./go-errors.ts";
 import type { Shortages } from "./shortage.ts";
 import { isGranted } from "./permissions.ts";
 
-export type FileSystem = Pick<typeof fs, "link" | "mkdir" | "open" | "readdir" | "rename" | "unlink">;
+export type FileSystem = Pick<typeof fs, "link" | "mkdir" | "open" | "readdir" | "rename" | "unlink"> & {
+  readonly readSmall: typeof readSmall;
+};
 export type FileHandle = Awaited<ReturnType<FileSystem["open"]>>;
 
-export const nodeFileSystem: FileSystem = fs;
+export const nodeFileSystem: FileSystem = { ...fs, readSmall };
 
 /** The same calls, but they wait for a shortage of file descriptors or memory to pass. */
 export function retryingFileSystem(fileSystem: FileSystem, shortages: Shortages): FileSystem {
@@ -24,6 +27,7 @@ export function retryingFileSystem(fileSystem: FileSystem, shortages: Shortages)
     mkdir: retrying(fileSystem.mkdir) as FileSystem["mkdir"],
     open: retrying(fileSystem.open),
     readdir: retrying(fileSystem.readdir) as unknown as FileSystem["readdir"],
+    readSmall: retrying(fileSystem.readSmall),
     rename: retrying(fileSystem.rename),
     unlink: retrying(fileSystem.unlink),
   };
@@ -68,13 +72,41 @@ export async function openFile(
   // Without O_NONBLOCK, opening a pipe waits for its other end.
   const handle = await fileSystem.open(path, openFlags[how] | moreFlags | (constants.O_NONBLOCK ?? 0), fileMode);
   try {
-    const stat = await handle.stat();
-    if (stat.isDirectory()) throw Object.assign(new Error("is a directory"), { code: "EISDIR" });
-    if (!stat.isFile()) throw storageFailed(`open ${path}`, new Error("it is no plain file"));
+    if (how !== "new") requirePlainFile(await handle.stat(), path);
     return handle;
   } catch (error) {
     await handle.close().catch(() => undefined); // the first error is the one to report
     throw error;
+  }
+}
+
+function requirePlainFile(stat: Stats, path: string): void {
+  if (stat.isDirectory()) throw Object.assign(new Error("is a directory"), { code: "EISDIR" });
+  if (!stat.isFile()) throw storageFailed(`open ${path}`, new Error("it is no plain file"));
+}
+
+/**
+ * Reads a whole regular file, and waits for the disk on this thread. An agent reads its small files
+ * when it starts, two for each service, and handing the calls to other threads would cost several
+ * times as much as the calls themselves.
+ */
+async function readSmall(path: string, bytesMax: number): Promise<Bytes> {
+  const descriptor = openSync(path, openFlags.read | (constants.O_NONBLOCK ?? 0));
+  try {
+    const stat = fstatSync(descriptor);
+    requirePlainFile(stat, path);
+    const { size } = stat;
+    if (size > bytesMax)
+      throw new AgentError("too-large", { message: `Cannot read ${path}: ${size} bytes exceed the limit of ${bytesMax}` });
+    const bytes = new Uint8Array(size);
+    for (let done = 0; done < size; ) {
+      const bytesRead = readSync(descriptor, bytes, done, size - done, done);
+      if (bytesRead === 0) return bytes.slice(0, done);
+      done += bytesRead;
+    }
+    return bytes;
+  } finally {
+    closeSync(descriptor);
   }
 }
 

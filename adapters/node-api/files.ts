@@ -2,7 +2,8 @@
  * Small files that survive a crash, on node:fs.
  *
  * A new file is durable when its content *and* its directory have been synced. A replacement is
- * written under another name, synced, and renamed over the old file; then the directory is synced.
+ * written under another name, synced, and renamed over the old file; then the directory is synced,
+ * once for all changes that are made in it together.
  * A failed sync is never repeated, because afterwards nobody knows what the disk holds.
  */
 import { dirname, join, relative, sep } from "node:path";
@@ -21,6 +22,7 @@ import {
   openFile,
   storageFailed,
   syncDirectory,
+  syncedWrites,
 } from "./file-system.ts";
 import { errnoOf } from "./go-errors.ts";
 
@@ -33,16 +35,15 @@ const unfinishedPattern = /\.\d+-\d+\.tmp$/;
 async function replaceFile(fileSystem: FileSystem, path: string, content: Bytes): Promise<void> {
   const temporary = `${path}.${process.pid}-${++temporaries}${unfinishedSuffix}`;
   try {
-    await closing(await openFile(fileSystem, temporary, "new"), async (handle) => {
+    await closing(await openFile(fileSystem, temporary, "new", syncedWrites), async (handle) => {
       await writeAll(handle, content);
-      await handle.sync();
+      if (syncedWrites === undefined || content.length === 0) await handle.sync();
     });
     await fileSystem.rename(temporary, path);
   } catch (error) {
     await fileSystem.unlink(temporary).catch(() => undefined); // the first error is the one to report
     throw error;
   }
-  await syncDirectory(fileSystem, dirname(path));
 }
 let temporaries = 0;
 
@@ -63,6 +64,8 @@ export class NodeFileStore implements FileStore {
    * The last unfinished change of each name. Changes of the same name are made one after the other.
    */
   readonly #pending = new Map<string, Promise<void>>();
+  /** By folder, the changes that wait for the same sync, while others may still join them. */
+  readonly #groups = new Map<string, { readonly changes: Promise<void>[]; readonly synced: Promise<void> }>();
 
   constructor(root: string, reserved: readonly string[], fileSystem: FileSystem = nodeFileSystem) {
     this.#root = root;
@@ -74,7 +77,7 @@ export class NodeFileStore implements FileStore {
     const path = this.#path(name);
     await this.#pending.get(name);
     try {
-      return await closing(await openFile(this.#fileSystem, path, "read"), (handle) => readAll(handle, path));
+      return await this.#fileSystem.readSmall(path, fileBytesMax);
     } catch (error) {
       const code = errnoOf(error);
       if (code === "ENOENT" || code === "ENOTDIR" || code === "EISDIR") return undefined;
@@ -88,7 +91,7 @@ export class NodeFileStore implements FileStore {
     const copy = content.slice();
     return this.#inTurn(name, "write", async (path) => {
       await this.#makeFolderOf(path);
-      await replaceFile(this.#fileSystem, path, copy);
+      await this.#changeName(path, replaceFile(this.#fileSystem, path, copy));
     });
   }
 
@@ -107,13 +110,12 @@ export class NodeFileStore implements FileStore {
   delete(name: string): Promise<void> {
     return this.#inTurn(name, "remove", async (path) => {
       try {
-        await this.#fileSystem.unlink(path);
+        await this.#changeName(path, this.#fileSystem.unlink(path));
       } catch (error) {
         const code = errnoOf(error);
         if (code === "ENOENT" || code === "ENOTDIR") return;
         throw error;
       }
-      await syncDirectory(this.#fileSystem, dirname(path));
     });
   }
 
@@ -154,11 +156,11 @@ export class NodeFileStore implements FileStore {
       if (code === "ENOENT" || code === "ENOTDIR") return;
       throw storageFailed(`list ${directory}`, error);
     }
+    const folder = relative(this.#root, directory).split(sep).join("/");
     for (const entry of found) {
-      const path = join(directory, entry.name);
-      const name = relative(this.#root, path).split(sep).join("/");
+      const name = folder === "" ? entry.name : `${folder}/${entry.name}`;
       if (this.#reserved.has(name)) continue;
-      if (entry.isDirectory()) await this.#collect(path, names, wanted);
+      if (entry.isDirectory()) await this.#collect(join(directory, entry.name), names, wanted);
       else if (!isBeaconName(entry.name) && wanted(entry.name)) names.push(name);
     }
   }
@@ -181,6 +183,27 @@ export class NodeFileStore implements FileStore {
     return done;
   }
 
+  /**
+   * Resolves when `change` is done and its folder is synced. The sync also serves all changes that
+   * begin in the folder before this one ends.
+   */
+  async #changeName(path: string, change: Promise<void>): Promise<void> {
+    const folder = dirname(path);
+    let group = this.#groups.get(folder);
+    if (group === undefined) {
+      const changes: Promise<void>[] = [];
+      const sync = async (): Promise<void> => {
+        this.#groups.delete(folder);
+        const outcomes = await Promise.allSettled(changes);
+        if (outcomes.some(({ status }) => status === "fulfilled")) await syncDirectory(this.#fileSystem, folder);
+      };
+      group = { changes, synced: change.then(sync, sync) };
+      this.#groups.set(folder, group);
+    }
+    group.changes.push(change);
+    await Promise.all([change, group.synced]);
+  }
+
   async #makeFolderOf(path: string): Promise<void> {
     const folder = dirname(path);
     if (this.#made.has(folder)) return;
@@ -201,17 +224,4 @@ export class NodeFileStore implements FileStore {
 
 function readTyped(fileSystem: FileSystem, directory: string) {
   return fileSystem.readdir(directory, { withFileTypes: true });
-}
-
-async function readAll(handle: FileHandle, path: string): Promise<Bytes> {
-  const { size } = await handle.stat();
-  if (size > fileBytesMax)
-    throw new AgentError("too-large", { message: `Cannot read ${path}: ${size} bytes exceed the limit of ${fileBytesMax}` });
-  const bytes = new Uint8Array(size);
-  for (let done = 0; done < size; ) {
-    const { bytesRead } = await handle.read(bytes, done, size - done, done);
-    if (bytesRead === 0) return bytes.slice(0, done);
-    done += bytesRead;
-  }
-  return bytes;
 }

@@ -290,3 +290,34 @@ describe("small files and snapshots on a disk with faults", () => {
       assert.deepEqual(await unfinished(directory), [], where);
     }));
 });
+
+describe("small files that change together", () => {
+  /** Notes each rename, and each sync of `folder`, which fails if `isBroken`. */
+  async function watched(body: (files: FileStore, calls: string[]) => Promise<void>, isBroken = false): Promise<void> {
+    const folder = await mkdtemp(join(tmpdir(), "proconsul-faults-"));
+    const well = wellFileSystem();
+    const calls: string[] = [];
+    const open: FileSystem["open"] = (path, ...rest) => {
+      if (path !== folder) return well.open(path, ...rest);
+      calls.push("sync");
+      return isBroken ? Promise.reject(Object.assign(new Error("planted"), { code: "EIO" })) : well.open(path, ...rest);
+    };
+    const rename: FileSystem["rename"] = (from, to) => well.rename(from, to).then(() => void calls.push("rename"));
+    const files = new NodeFileStore(folder, [], { ...well, open, rename });
+    await files.put("first", utf8("makes the folder")).catch(() => {});
+    calls.length = 0;
+    await body(files, calls).finally(() => rm(folder, { recursive: true }));
+  }
+
+  it("share one sync of their folder, after the last rename", () =>
+    watched(async (files, calls) => {
+      await Promise.all(["a", "b", "c"].map((name) => files.put(name, utf8(name)).then(() => calls.push("done"))));
+      assert.equal(calls.join(" "), "rename rename rename sync done done done");
+    }));
+
+  it("all fail if that sync fails", () =>
+    watched(async (files) => {
+      const changes = [files.put("a", utf8("a")), files.put("b", utf8("b")), files.delete("first")];
+      await Promise.all(changes.map((change) => assert.rejects(change, { code: "storage-failed" })));
+    }, true));
+});

@@ -11,6 +11,7 @@ import type { CheckRecord } from "../../catalog/model/records.ts";
 import { Malformed } from "../../codec/msgpack.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../definitions/definitions.ts";
 import type { Clock, Crypto, FileStore, Logger } from "../../ports/mod.ts";
+import { Turns } from "../../time/turns.ts";
 import { type Bytes, strictText, toHex, utf8 } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
@@ -60,6 +61,8 @@ export function createPersisted(options: PersistedOptions): Persisted {
   const configs = new Folder(options, "services/configs");
   const checks = new Folder(options, "checks");
   const states = new Folder(options, "checks/state");
+  /** The checks that may have a file in `states`. Most are no TTL checks, and have none. */
+  const withState = new Set<string>();
   return {
     defaults: async () => [...(await configs.readAll(readDefaultsFile, defaultsFile)).values()],
     saveDefaults: (id, defaults) =>
@@ -68,20 +71,26 @@ export function createPersisted(options: PersistedOptions): Persisted {
       ),
     services: async () => [...(await services.readAll(readServiceFile, serviceFile)).values()],
     checks: async (recordOf) => [...(await checks.readAll(readCheckFile, (check) => checkFile(check, recordOf(check)))).values()],
-    ttlStates: () => states.readAll(readTtlStateFile),
+    async ttlStates() {
+      const found = await states.readAll(readTtlStateFile);
+      for (const id of found.keys()) withState.add(id);
+      return found;
+    },
     saveService: (definition, id) => services.put(id, serviceFile({ ...definition, id })),
     forgetService: (id) => services.delete(id),
     saveCheck: (definition, record) => checks.put(definition.id, checkFile(definition, record)),
     async forgetCheck(id) {
       await checks.delete(id);
-      await states.delete(id);
+      if (withState.delete(id)) await states.delete(id);
     },
-    saveTtlState: (checkId, status, output, ttl) =>
-      states
+    saveTtlState(checkId, status, output, ttl) {
+      withState.add(checkId);
+      return states
         .put(checkId, ttlStateFile(checkId, status, output, clock.wall() + ttl))
         .catch((error: unknown) =>
           logger.log("error", "failed persisting state for check", { check: checkId, error: messageOf(error) }),
-        ),
+        );
+    },
   };
 }
 
@@ -110,7 +119,8 @@ class Folder {
     read: (content: JsonObject) => FileContent<Item>,
     write?: (item: Item) => JsonObject,
   ): Promise<ReadonlyMap<string, Item>> {
-    const { files, logger } = this.#options;
+    const { files, logger, clock } = this.#options;
+    const turns = new Turns(clock);
     const items = new Map<string, Item>();
     const names = (await files.list(`${this.#path}/`)).filter((name) => !name.includes("/", this.#path.length + 1));
     // If an ID has two files, that by MD5 is the newer one, and it has the shorter name.
@@ -119,6 +129,7 @@ class Folder {
         logger.log("warn", "Ignoring a temporary file that an agent did not finish", { file: name });
         continue;
       }
+      if (turns.over) await turns.next();
       const bytes = await files.get(name);
       try {
         const { id, item, isOutdated } = read(parse(bytes));

@@ -4,7 +4,7 @@
  *
  *   definition ──fill in──► LocalState (services, checks)     every change is sent to the catalog by anti-entropy
  *        │                  ChecksDriver (runs them)           results come back through `onCheckResult`
- *        └─ persisted below the data directory when it came through the API (Consul's own layout)
+ *        └─ persisted below the data directory when it came through the API (group-commit.ts)
  *
  * Consul 1.8: agent.AddService, AddCheck, loadServices, loadChecks.
  */
@@ -28,6 +28,7 @@ import type { CentralConfig } from "./central-config.ts";
 import { checkFields, checksOf, type PortHolders, requireAllowed, serviceFields, sidecarPort } from "./definition.ts";
 import type { LocalState } from "./local.ts";
 import type { KeptTtlState } from "./file-formats.ts";
+import { type FileChanges, GroupCommit } from "./group-commit.ts";
 import type { Persisted } from "./persisted.ts";
 import { shownDefinition, withBareUrls } from "./shown-definition.ts";
 import { keepFront } from "../checks/output.ts";
@@ -59,13 +60,13 @@ export class Registrations implements LocalApi {
   readonly #deferred = new Map<string, Timer>();
   /** The IDs of the services that a `sidecar_service` has defined. */
   readonly #sidecars = new Set<string>();
+  readonly #commits: GroupCommit;
   #runner: ChecksDriver | undefined;
-  /** Settles when the last change has ended. */
-  #last: Promise<unknown> = Promise.resolve();
 
   constructor(options: RegistrationsOptions) {
     this.#options = options;
     this.#state = options.state;
+    this.#commits = new GroupCommit(options.persisted);
   }
 
   get services(): ReadonlyMap<string, LocalService> {
@@ -93,54 +94,40 @@ export class Registrations implements LocalApi {
     options: { readonly replaceExistingChecks?: boolean; readonly permit?: Permit } = {},
   ): Promise<void> {
     refuseIf(validateServiceDefinition(given));
-    await this.#change(() => this.#registerService(given, options.replaceExistingChecks === true), options.permit);
+    await this.#change((files) => this.#registerService(files, given, options.replaceExistingChecks === true), options.permit);
     if (given.kind !== "" || given.sidecar !== undefined) await this.#options.central?.settled();
   }
 
   deregisterService(id: string, permit?: Permit): Promise<void> {
-    return this.#change(() => this.#deregisterService(id), permit);
+    return this.#change((files) => this.#deregisterService(files, id), permit);
   }
 
   async registerCheck(given: CheckDefinition, permit?: Permit): Promise<void> {
     refuseIf(validateCheckDefinition(given));
-    return this.#change(() => this.#registerCheck(given), permit);
+    return this.#change((files) => this.#registerCheck(files, given), permit);
   }
 
   deregisterCheck(id: string, permit?: Permit): Promise<void> {
-    return this.#change(() => this.#deregisterCheck(id), permit);
+    return this.#change((files) => this.#deregisterCheck(files, id), permit);
   }
 
-  #change<Value>(act: () => Promise<Value>, permit?: Permit): Promise<Value> {
-    return this.#inTurn(() => {
+  #change<Value>(act: (files: FileChanges) => Value, permit?: Permit): Promise<Value> {
+    return this.#commits.add((files) => {
       requireWritable(this.#options.config());
       permit?.();
-      return act();
+      return act(files);
     });
   }
 
-  /**
-   * Runs one change after the other. When one container removes a service and the next one
-   * registers it again, the new checks must not be removed with the old ones.
-   */
-  #inTurn<Value>(act: () => Promise<Value>): Promise<Value> {
-    const turn = this.#last.then(act);
-    this.#last = turn.catch(() => undefined); // reported to whoever began it
-    return turn;
-  }
-
-  async #registerService(given: ServiceDefinition, replacesChecks: boolean): Promise<void> {
+  #registerService(files: FileChanges, given: ServiceDefinition, replacesChecks: boolean): void {
     const accepted = this.#accept(given, "remote");
     const sidecar = this.#acceptSidecar(accepted, { services: this.#state.services, earlier: new Map() });
     const isNew = !this.#state.services.has(accepted.fields.id);
     const services = sidecar === undefined ? [accepted] : [accepted, sidecar];
     if (services.some((service) => this.#addsData(service))) this.#options.admit?.(sizeOf(given));
-    try {
-      for (const service of services) await this.#addAndPersist(service, replacesChecks);
-    } catch (error) {
-      // The client is told that it failed, and the next start would not find the service.
-      if (isNew) await this.#deregisterService(accepted.fields.id);
-      throw error;
-    }
+    // The client is told that it failed, and the next start would not find the service.
+    if (isNew) files.onFailure((undone) => this.#deregisterService(undone, accepted.fields.id));
+    for (const service of services) this.#addAndPersist(files, service, replacesChecks);
   }
 
   #addsData({ fields, checks }: AcceptedService): boolean {
@@ -148,17 +135,17 @@ export class Registrations implements LocalApi {
     return known === undefined || sizeOf(fields) > sizeOf(known) || checks.some(({ id }) => !this.#state.checks.has(id));
   }
 
-  async #addAndPersist(accepted: AcceptedService, replacesChecks: boolean): Promise<void> {
+  #addAndPersist(files: FileChanges, accepted: AcceptedService, replacesChecks: boolean): void {
     const { definition, fields, checks } = accepted;
     if (replacesChecks) {
       const kept = new Set(checks.map((check) => check.id));
       for (const { check } of this.#state.checksOf(fields.id))
-        if (!kept.has(check.checkId)) await this.#deregisterCheck(check.checkId);
+        if (!kept.has(check.checkId)) this.#deregisterCheck(files, check.checkId);
     }
     this.#setService(accepted);
     for (const check of checks) this.#addCheck(check, this.#state.checks.get(check.id)?.check);
-    await this.#options.persisted?.saveService(definition, fields.id);
-    for (const check of checks) await this.#saveCheck(check);
+    files.saveService(definition, fields.id);
+    for (const check of checks) this.#saveCheck(files, check);
   }
 
   /** Says what a definition stands for. Throws if this agent cannot or may not have it. */
@@ -192,31 +179,25 @@ export class Registrations implements LocalApi {
     else this.#sidecars.delete(fields.id);
   }
 
-  async #deregisterService(id: string): Promise<void> {
-    // The sidecar goes first, so that a crash does not leave it behind alone.
-    if (this.#sidecars.has(sidecarName(id))) await this.#deregisterService(sidecarName(id));
-    this.#sidecars.delete(id);
+  #deregisterService(files: FileChanges, id: string): void {
+    if (this.#sidecars.has(sidecarName(id))) this.#deregisterService(files, sidecarName(id));
+    files.forgetService(id, this.#sidecars.delete(id));
     const known = this.#state.removeService(id);
-    await this.#options.persisted?.forgetService(id);
-    for (const { check } of this.#state.checksOf(id)) await this.#deregisterCheck(check.checkId);
+    for (const { check } of this.#state.checksOf(id)) this.#deregisterCheck(files, check.checkId);
     if (!known) this.#options.logger.log("warn", "Failed to deregister service: Service does not exist", { service: id });
   }
 
-  async #registerCheck(given: CheckDefinition): Promise<void> {
+  #registerCheck(files: FileChanges, given: CheckDefinition): void {
     const definition = this.#acceptCheck(given, "remote", this.#state.services);
     const isNew = !this.#state.checks.has(definition.id);
     if (isNew) this.#options.admit?.(sizeOf(definition));
     this.#addCheck(definition);
-    try {
-      await this.#saveCheck(definition);
-    } catch (error) {
-      if (isNew) await this.#deregisterCheck(definition.id);
-      throw error;
-    }
+    if (isNew) files.onFailure((undone) => this.#deregisterCheck(undone, definition.id));
+    this.#saveCheck(files, definition);
   }
 
-  async #saveCheck(definition: CheckDefinition): Promise<void> {
-    await this.#options.persisted?.saveCheck(definition, this.#recordOf(definition));
+  #saveCheck(files: FileChanges, definition: CheckDefinition): void {
+    files.saveCheck(definition, this.#recordOf(definition));
   }
 
   /** The record of a check as its file has it. */
@@ -236,9 +217,9 @@ export class Registrations implements LocalApi {
     return definition;
   }
 
-  async #deregisterCheck(id: string): Promise<void> {
+  #deregisterCheck(files: FileChanges, id: string): void {
     this.#removeCheck(id);
-    await this.#options.persisted?.forgetCheck(id);
+    files.forgetCheck(id);
   }
 
   #removeCheck(id: string): void {
@@ -276,13 +257,14 @@ export class Registrations implements LocalApi {
   }
 
   setServiceMaintenance(id: string, enable: boolean, reason: string, token = "", permit?: Permit): Promise<boolean> {
-    return this.#change(() => this.#setServiceMaintenance(id, enable, reason, token), permit);
+    return this.#change((files) => this.#setServiceMaintenance(files, id, enable, reason, token), permit);
   }
 
-  async #setServiceMaintenance(id: string, enable: boolean, reason: string, token: string): Promise<boolean> {
+  #setServiceMaintenance(files: FileChanges, id: string, enable: boolean, reason: string, token: string): boolean {
     if (!this.#state.services.has(id)) return false;
     const notes = reason === "" ? serviceMaintenanceReason : reason;
-    await this.#setMaintenance(
+    this.#setMaintenance(
+      files,
       enable,
       { ...maintenanceCheck, checkId: serviceMaintenanceId(id), name: "Service Maintenance Mode", notes, serviceId: id },
       token,
@@ -293,7 +275,7 @@ export class Registrations implements LocalApi {
   setNodeMaintenance(enable: boolean, reason: string, token = ""): Promise<void> {
     const notes = reason === "" ? nodeMaintenanceReason : reason;
     const check = { ...maintenanceCheck, checkId: nodeMaintenanceId, name: "Node Maintenance Mode", notes, serviceId: "" };
-    return this.#change(() => this.#setMaintenance(enable, check, token));
+    return this.#change((files) => this.#setMaintenance(files, enable, check, token));
   }
 
   /**
@@ -334,7 +316,7 @@ export class Registrations implements LocalApi {
       service: serviceId,
       check: checkId,
     });
-    await this.#inTurn(() => this.#deregisterService(serviceId));
+    await this.#commits.add((files) => this.#deregisterService(files, serviceId));
   }
 
   /**
@@ -342,7 +324,7 @@ export class Registrations implements LocalApi {
    * definition, that of the file wins. Rejects with `config-invalid`.
    */
   loadAll(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#commits.alone(async (files) => {
       const { persisted } = this.#options;
       for (const definition of (await persisted?.services()) ?? [])
         this.#setService({ definition, fields: serviceFields(definition), checks: [], isFromFile: false });
@@ -351,7 +333,7 @@ export class Registrations implements LocalApi {
       const obsolete = this.#applyFiles(this.#acceptFiles(""));
       for (const check of checks) this.#loadKeptCheck(check, obsolete);
       for (const [id, state] of ttlStates) this.#loadTtlState(id, state);
-      await this.#forget(obsolete);
+      forget(files, obsolete);
       this.#runner?.resume();
     });
   }
@@ -362,7 +344,7 @@ export class Registrations implements LocalApi {
    * 1.8 keeps only the definitions before the wrong one. Rejects with `config-invalid`.
    */
   reloadAll(): Promise<void> {
-    return this.#inTurn(() => this.#forget(this.#applyFiles(this.#acceptFiles("Failed reloading "))));
+    return this.#commits.alone(async (files) => forget(files, this.#applyFiles(this.#acceptFiles("Failed reloading "))));
   }
 
   stop(): void {
@@ -472,11 +454,6 @@ export class Registrations implements LocalApi {
     if (ttl > 0 && this.#options.clock.wall() < expires(ttl)) this.#runner?.updateTtl(checkId, status, output);
   }
 
-  async #forget({ services, checks }: Obsolete): Promise<void> {
-    for (const id of services) await this.#options.persisted?.forgetService(id);
-    for (const id of checks) await this.#options.persisted?.forgetCheck(id);
-  }
-
   /** Starts a check registered through the API, with the status of `earlier` until it has run. */
   #addCheck(definition: CheckDefinition, earlier?: CheckFields): void {
     this.#runner?.remove(definition.id);
@@ -491,7 +468,7 @@ export class Registrations implements LocalApi {
     this.#state.setCheck({ ...fields, status, output }, definition.token, isFromFile);
   }
 
-  async #setMaintenance(enable: boolean, check: CheckFields, token: string): Promise<void> {
+  #setMaintenance(files: FileChanges, enable: boolean, check: CheckFields, token: string): void {
     const known = this.#state.checks.has(check.checkId);
     if (enable === known) return;
     if (enable) {
@@ -502,8 +479,8 @@ export class Registrations implements LocalApi {
         check.serviceId === "" ? {} : { service: check.serviceId },
       );
       const { checkId: id, name, notes, serviceId } = check;
-      await this.#saveCheck(checkDefinition({ id, name, notes, serviceId, token }));
-    } else await this.#deregisterCheck(check.checkId);
+      this.#saveCheck(files, checkDefinition({ id, name, notes, serviceId, token }));
+    } else this.#deregisterCheck(files, check.checkId);
   }
 }
 
@@ -525,6 +502,11 @@ interface FileDefinitions {
 interface Obsolete {
   readonly services: string[];
   readonly checks: string[];
+}
+
+function forget(files: FileChanges, { services, checks }: Obsolete): void {
+  for (const id of services) files.forgetService(id);
+  for (const id of checks) files.forgetCheck(id);
 }
 
 /** The HTTP API has validated its input already, but plugins and embedding programs have not. */

@@ -24,7 +24,7 @@ async function agentOn(disk = new Map<string, Uint8Array>()) {
     return () => watches.delete(onAnswer);
   }
   const tokens = new Map([["default", "first"]]);
-  const persisted = createPersisted({ files, crypto: createCrypto() } as never);
+  const persisted = createPersisted({ files, crypto: createCrypto(), clock } as never);
   const central = new CentralConfig({ state, clock, tokens, persisted, cache: { follow } } as never);
   function register(DestinationServiceName = "web"): void {
     const proxy = { DestinationServiceName, Config: { own: 1 } };

@@ -5,6 +5,7 @@ import { checkDefinition, serviceDefinition } from "../../../../core/definitions
 import { text, utf8 } from "../../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { checkFields } from "../../../support/registration.ts";
+import { VirtualClock } from "../../../support/virtual-clock.ts";
 
 const nameOf = (folder: string, hash: string, id: string): string => `${folder}/${createHash(hash).update(id).digest("hex")}`;
 const ofConsul = (Port: number): string => JSON.stringify({ Service: { ID: "web", Service: "web", Port } });
@@ -28,7 +29,16 @@ function diskWith(contents: Readonly<Record<string, string>>, { isFull = false }
     delete: async (name: string) => disk.delete(name),
   };
   const logger = { log: (...parts: unknown[]) => logged.push(JSON.stringify(parts)) };
-  return { disk, logged, persisted: createPersisted({ files, logger, crypto: createCrypto() } as unknown as PersistedOptions) };
+  return {
+    disk,
+    logged,
+    persisted: createPersisted({
+      files,
+      logger,
+      crypto: createCrypto(),
+      clock: new VirtualClock(),
+    } as unknown as PersistedOptions),
+  };
 }
 
 describe("registrations on the disk", () => {

@@ -147,6 +147,78 @@ describe("registrations", () => {
   });
 });
 
+describe("registrations that wait for the disk together", () => {
+  const named = (id: string): ServiceDefinition => ({ ...web, id, name: id });
+
+  /** Each write takes a millisecond, and is noted with the time at which it began. */
+  function overSlowDisk(failing = "") {
+    const clock = new VirtualClock();
+    const begun: string[] = [];
+    const disk = new Set<string>();
+    const write = async (verb: "save" | "forget", id: string): Promise<void> => {
+      begun.push(`${clock.monotonic()}: ${verb} ${id}`);
+      await new Promise<void>((resolve) => clock.after(1, resolve));
+      if (verb === "forget") disk.delete(id);
+      else if (id === failing) throw new Error("no space left on device");
+      else disk.add(id);
+    };
+    const persisted: Partial<Persisted> = {
+      saveService: (_definition, id) => write("save", id),
+      forgetService: (id) => write("forget", id),
+      saveCheck: ({ id }) => write("save", id),
+      forgetCheck: (id) => write("forget", id),
+    };
+    const byTime = (): string[][] => {
+      const times = [...new Set(begun.map((line) => line.split(": ")[0]))];
+      return times.map((time) => begun.filter((line) => line.startsWith(`${time}: `)).map((line) => line.split(": ")[1] ?? ""));
+    };
+    return { clock, byTime, disk, ...registrationsOver(clock, persisted, () => ({})) };
+  }
+
+  it("are written together, and no service is on the disk without its checks", async () => {
+    const { clock, byTime, registrations } = overSlowDisk();
+    await run(
+      clock,
+      ["a", "b"].map((id) => registrations.registerService(named(id))),
+    );
+    await run(
+      clock,
+      ["a", "b"].map((id) => registrations.deregisterService(id)),
+    );
+    assert.deepEqual(byTime(), [
+      ["save service:a", "save service:b"],
+      ["save a", "save b"],
+      ["forget a", "forget b"],
+      ["forget service:a", "forget service:b"],
+    ]);
+  });
+
+  it("leave the disk as the last of them says", async () => {
+    const { clock, disk, registrations } = overSlowDisk();
+    await run(clock, [registrations.registerService(web), registrations.deregisterService("web")]);
+    assert.deepEqual([...disk], []);
+  });
+
+  it("all fail and leave nothing behind if one file cannot be written", async () => {
+    const { clock, disk, state, registrations } = overSlowDisk("b");
+    await run(
+      clock,
+      ["a", "b"].map((id) => assert.rejects(registrations.registerService(named(id)), /no space left/)),
+    );
+    assert.deepEqual([...disk, ...state.services.keys(), ...state.checks.keys()], []);
+  });
+
+  it("are each permitted after those before it, and a refusal fails no other", async () => {
+    const { clock, disk, state, registrations } = overSlowDisk();
+    const permit = (): void => assert.ok(!state.services.has("web"), "it belongs to another");
+    await run(clock, [
+      registrations.registerService(web, { permit }),
+      assert.rejects(registrations.registerService(web, { permit }), /belongs to another/),
+    ]);
+    assert.deepEqual([...disk], ["service:web", "web"]);
+  });
+});
+
 describe("a sidecar", () => {
   const withSidecar = (name: string, port = 0) => serviceDefinition({ name, port: 80, sidecar: serviceDefinition({ port }) });
 
