@@ -20,7 +20,7 @@ export { callBytesMax, type CallOutcome } from "../serf/calls.ts";
 
 // RPC: MessagePack, and the structs that methods share.
 export { Fields } from "../codec/fields.ts";
-export { decode, depthMax, type Encodable, encode, encodeList, Float, Malformed, type Value } from "../codec/msgpack.ts";
+export { decode, depthMax, type Encodable, encode, encodeList, Float, isMap, Malformed, type Value } from "../codec/msgpack.ts";
 export { decodeQueryMeta, decodeQueryOptions, encodeQueryMeta, requestDatacenter } from "../endpoints/wire/query-options.ts";
 export { decodeCheckedInstance, decodeIndexed, encodeCheckedInstance } from "../endpoints/wire/records.ts";
 export {

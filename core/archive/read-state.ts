@@ -14,7 +14,7 @@ import { sizeOf } from "../catalog/model/size.ts";
 import { SnapshotWriter } from "../catalog/snapshot/writer.ts";
 import { topics } from "../catalog/tables/watch.ts";
 import { Fields, textOf } from "../codec/fields.ts";
-import { Malformed, type Value } from "../codec/msgpack.ts";
+import { isMap, Malformed, type Value } from "../codec/msgpack.ts";
 import { type ByteSource, ValueReader } from "../codec/value-stream.ts";
 import { decodeAutopilot } from "../endpoints/autopilot.ts";
 import { decodeQueryRecord } from "../endpoints/prepared-query.ts";
@@ -312,7 +312,7 @@ class RecordReader {
 
 /** Quotes the fields that identify a record. None of them is a secret. */
 function namesIn(value: Value | undefined): string {
-  const names = ["Key", "Node", "Name", "AccessorID"].map((field) => (value instanceof Map ? value.get(field) : undefined));
+  const names = ["Key", "Node", "Name", "AccessorID"].map((field) => (isMap(value) ? value.get(field) : undefined));
   return names.map((name) => (name instanceof Uint8Array ? `, ${goQuote(text(name.subarray(0, nameBytesMax)))}` : "")).join("");
 }
 

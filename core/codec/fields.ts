@@ -3,7 +3,7 @@
  * unknown fields are ignored.
  */
 import type { Bytes } from "../types/bytes.ts";
-import { Malformed, shortText, type Value, type ValueMap } from "./msgpack.ts";
+import { DecodedMap, isMap, Malformed, shortText, type Value, type ValueMap } from "./msgpack.ts";
 import { isUint64 } from "../types/ids.ts";
 
 const nothing: ValueMap = new Map();
@@ -14,8 +14,14 @@ export class Fields {
 
   constructor(value: Value) {
     if (value === null) this.#map = nothing;
-    else if (value instanceof Map) this.#map = value;
+    else if (isMap(value)) this.#map = value;
     else throw new Malformed("expected a map");
+  }
+
+  /** If true, all fields are nil, zero, false or empty text, like those of an unused struct. */
+  get isZero(): boolean {
+    const map = this.#map;
+    return map instanceof DecodedMap ? map.isZero : map.size === 0;
   }
 
   has(name: string): boolean {
@@ -37,9 +43,8 @@ export class Fields {
 
   /** "" when missing. */
   text(name: string): string {
-    const value = this.value(name);
-    if (value === null) return "";
-    return textOf(value, name);
+    const map = this.#map;
+    return textOrEmpty(map instanceof DecodedMap ? map.getText(name) : map.get(name), name);
   }
 
   /** Undefined when missing or nil, which is not the same as empty. */
@@ -111,7 +116,7 @@ export class Fields {
   }
 
   texts(name: string): readonly string[] {
-    return this.list(name).map((item) => (item === null ? "" : textOf(item, name)));
+    return this.list(name).map((item) => textOrEmpty(item, name));
   }
 
   /** Empty when missing. Use `has` or `value` to tell the difference. */
@@ -127,11 +132,18 @@ export class Fields {
 
 export function textMapOf(value: Value, name: string): Record<string, string> {
   if (value === null) return {};
-  if (!(value instanceof Map)) throw new Malformed(`${name} is not a map`);
+  if (!isMap(value)) throw new Malformed(`${name} is not a map`);
   const entries: [string, string][] = [];
-  for (const [key, item] of value as ValueMap) entries.push([key, item === null ? "" : textOf(item, name)]);
+  const add = (item: Value | string, key: string): void => void entries.push([key, textOrEmpty(item, name)]);
+  if (value instanceof DecodedMap) value.forEachText(add);
+  else value.forEach(add);
   // fromEntries defines the properties, so that "__proto__" is a key like any other.
   return Object.fromEntries(entries);
+}
+
+function textOrEmpty(value: Value | string | undefined, name: string): string {
+  if (typeof value === "string") return value;
+  return value === undefined || value === null ? "" : textOf(value, name);
 }
 
 export function textOf(value: Value, name: string): string {

@@ -10,7 +10,7 @@
  * "new"`. A length in the input is not trusted before that many bytes are there, so the size of the
  * input limits the cost of decoding.
  */
-import { type Bytes, concat, fieldText, utf8 } from "../types/bytes.ts";
+import { type Bytes, concat, emptyBytes, fieldText, utf8 } from "../types/bytes.ts";
 import type { Steps } from "../types/steps.ts";
 
 /**
@@ -19,6 +19,11 @@ import type { Steps } from "../types/steps.ts";
  */
 export type Value = null | boolean | number | bigint | Bytes | readonly Value[] | ValueMap;
 export type ValueMap = ReadonlyMap<string, Value>;
+
+/** Use this instead of `instanceof Map`, because `decode` returns a {@link DecodedMap}. */
+export function isMap(value: unknown): value is ValueMap {
+  return value instanceof DecodedMap || value instanceof Map;
+}
 
 /**
  * The input of `encode`. Undefined fields are left out, and the keys of a plain object are sorted.
@@ -87,6 +92,8 @@ const bytesPerValue = 4;
 const pieceBytesMin = 32 * 1024;
 /** Up to this length, a loop over ASCII is faster than a call of the text encoder or decoder. */
 const shortMax = 128;
+/** A field is found by comparing the keys in a map with at most this many, and else by a hash. */
+const comparedKeysMax = 32;
 
 /**
  * Throws `Malformed` only for nesting beyond `depthMax`. Everything else that the type allows can
@@ -110,12 +117,10 @@ export function encodePieces(...values: readonly Encodable[]): readonly Bytes[] 
 
 /** Encodes any number of values one after the other, and yields each piece when it is full. */
 export function* encodeSequence(values: Iterable<Encodable>): Generator<Bytes> {
-  let writer = new Writer(false);
+  const writer = new Writer(false);
   for (const value of values) {
     writer.value(value, 0);
-    if (writer.length < pieceBytesMin) continue;
-    yield writer.finish();
-    writer = new Writer(false);
+    if (writer.length >= pieceBytesMin) yield writer.finish();
   }
   yield writer.finish();
 }
@@ -135,24 +140,23 @@ export interface ItemEncoding<Item> {
  */
 export function* encodeList<Item>(
   items: Iterable<Item | undefined>,
-  { encodeItem, encodeLongItem, isMap = false }: ItemEncoding<Item>,
+  { encodeItem, encodeLongItem, isMap: hasKeys = false }: ItemEncoding<Item>,
 ): Generator<undefined, { readonly length: number; readonly list: Encoded }, undefined> {
   const pieces: Bytes[] = [];
-  let writer = new Writer(false);
+  const writer = new Writer(false);
   let length = 0;
   for (const item of items) {
     if (item !== undefined) {
       length++;
-      if (isMap) for (const part of encodeItem(item) as readonly Encodable[]) writer.value(part, 1);
+      if (hasKeys) for (const part of encodeItem(item) as readonly Encodable[]) writer.value(part, 1);
       else writer.value(encodeLongItem === undefined ? encodeItem(item) : yield* encodeLongItem(item), 1);
       if (writer.length < pieceBytesMin) continue;
       pieces.push(writer.finish());
-      writer = new Writer(false);
     }
     yield;
   }
   const head = new Writer(false);
-  head.listHead(length, isMap);
+  head.listHead(length, hasKeys);
   return { length, list: new Encoded([head.finish(), ...pieces, writer.finish()]) };
 }
 
@@ -207,12 +211,23 @@ export function decodeFirst(
 
 type Struct = { readonly [field: string]: Encodable | undefined };
 
+/**
+ * The buffer of the last writer that has finished. The next writer takes it over, because
+ * allocating a buffer takes longer than encoding a small message.
+ */
+let spareBuffer: Bytes = emptyBytes;
+const spareBytesMax = 4 * pieceBytesMin;
+const bufferBytesMin = 1024;
+/** Converts numbers of 64 bits. */
+const wide = new DataView(new ArrayBuffer(8));
+const wideBytes = new Uint8Array(wide.buffer);
+
+/** After `finish` or `finishPieces`, a writer is empty and can be used again. */
 class Writer {
   readonly #newDialect: boolean;
   /** Finished pieces. The content of `#bytes` follows them. */
-  readonly #pieces: Bytes[] = [];
-  #bytes: Bytes = new Uint8Array(256);
-  #view = new DataView(this.#bytes.buffer);
+  #pieces: Bytes[] = [];
+  #bytes: Bytes = emptyBytes;
   #used = 0;
 
   constructor(newDialect: boolean) {
@@ -221,16 +236,16 @@ class Writer {
 
   value(value: Encodable, depth: number): void {
     if (depth > depthMax) throw new Malformed("nested too deep");
-    if (value === null) this.#byte(0xc0);
+    if (typeof value === "string") this.#text(value);
+    else if (value === null) this.#byte(0xc0);
     else if (typeof value === "boolean") this.#byte(value ? 0xc3 : 0xc2);
     else if (typeof value === "number") this.#number(value);
     else if (typeof value === "bigint") this.#bigint(value);
-    else if (typeof value === "string") this.#text(value);
+    else if (Array.isArray(value)) this.#array(value as readonly Encodable[], depth);
     else if (value instanceof Uint8Array) this.#raw(value, false);
     else if (value instanceof Float) this.#float(value.value);
     else if (value instanceof Encoded) for (const piece of value.pieces) this.#piece(piece);
-    else if (Array.isArray(value)) this.#array(value as readonly Encodable[], depth);
-    else if (value instanceof Map) this.#map(value as ReadonlyMap<string, Encodable>, depth);
+    else if (isMap(value)) this.#map(value, depth);
     else this.#struct(value as Struct, depth);
   }
 
@@ -239,17 +254,22 @@ class Writer {
   }
 
   finish(): Bytes {
-    const last = this.#bytes.slice(0, this.#used);
-    return this.#pieces.length === 0 ? last : concat([...this.#pieces, last]);
+    const pieces = this.finishPieces();
+    return pieces.length === 1 ? (pieces[0] as Bytes) : concat(pieces);
   }
 
   finishPieces(): readonly Bytes[] {
-    if (this.#used > 0) this.#pieces.push(this.#bytes.slice(0, this.#used));
-    return this.#pieces;
+    const pieces = this.#pieces;
+    if (this.#used > 0) pieces.push(this.#bytes.slice(0, this.#used));
+    if (this.#bytes.length > 0 && this.#bytes.length <= spareBytesMax) spareBuffer = this.#bytes;
+    this.#pieces = [];
+    this.#bytes = emptyBytes;
+    this.#used = 0;
+    return pieces;
   }
 
-  listHead(length: number, isMap: boolean): void {
-    if (isMap) this.#head(length, 0x80, 15, 0, 0xde);
+  listHead(length: number, hasKeys: boolean): void {
+    if (hasKeys) this.#head(length, 0x80, 15, 0, 0xde);
     else this.#head(length, 0x90, 15, 0, 0xdc);
   }
 
@@ -299,11 +319,16 @@ class Writer {
       const start = this.#used;
       this.#head(length, 0xa0, 31, this.#newDialect ? 0xd9 : 0, 0xda);
       this.#room(length);
-      let index = 0;
-      for (; index < length && content.charCodeAt(index) < 128; index++)
-        this.#bytes[this.#used + index] = content.charCodeAt(index);
-      this.#used = index === length ? this.#used + length : start;
-      if (index === length) return;
+      const bytes = this.#bytes;
+      const used = this.#used;
+      let bits = 0;
+      for (let index = 0; index < length; index++) {
+        const code = content.charCodeAt(index);
+        bytes[used + index] = code;
+        bits |= code;
+      }
+      this.#used = bits < 128 ? used + length : start;
+      if (bits < 128) return;
     }
     this.#raw(utf8(content), true);
   }
@@ -349,61 +374,176 @@ class Writer {
 
   #long(code: number, value: bigint): void {
     this.#byte(code);
-    this.#room(8);
-    this.#view.setBigUint64(this.#used, BigInt.asUintN(64, value));
-    this.#used += 8;
+    wide.setBigUint64(0, BigInt.asUintN(64, value));
+    this.#verbatim(wideBytes);
   }
 
   #float(value: number): void {
     this.#byte(0xcb);
-    this.#room(8);
-    this.#view.setFloat64(this.#used, value);
-    this.#used += 8;
+    wide.setFloat64(0, value);
+    this.#verbatim(wideBytes);
   }
 
   #sized(code: number, size: 1 | 2 | 4, value: number): void {
     this.#byte(code);
-    this.#room(4);
-    if (size === 1) this.#view.setUint8(this.#used, value);
-    else if (size === 2) this.#view.setUint16(this.#used, value);
-    else this.#view.setUint32(this.#used, value);
-    this.#used += size;
+    for (let shift = 8 * size - 8; shift >= 0; shift -= 8) this.#byte((value >>> shift) & 0xff);
   }
 
   #byte(byte: number): void {
-    this.#room(1);
+    if (this.#used === this.#bytes.length) this.#grow(1);
     this.#bytes[this.#used++] = byte;
   }
 
   #room(more: number): void {
-    if (this.#used + more <= this.#bytes.length) return;
-    const larger = new Uint8Array(Math.max(this.#bytes.length * 2, this.#used + more));
-    larger.set(this.#bytes.subarray(0, this.#used));
+    if (this.#used + more > this.#bytes.length) this.#grow(more);
+  }
+
+  #grow(more: number): void {
+    const needed = this.#used + more;
+    const isSpare = spareBuffer.length >= needed;
+    const larger = isSpare ? spareBuffer : new Uint8Array(Math.max(this.#bytes.length * 2, needed, bufferBytesMin));
+    if (isSpare) spareBuffer = emptyBytes;
+    if (this.#used > 0) larger.set(this.#bytes.subarray(0, this.#used));
     this.#bytes = larger;
-    this.#view = new DataView(larger.buffer);
+  }
+}
+
+/** The slots of an entry: start and length of the key, the value, and the length of a raw value. */
+const entrySlots = 4;
+/** In the last slot, for a value that is not raw. A raw value has its start in place of itself. */
+const notRaw = -1;
+
+/**
+ * A map as `decode` returns it. Its keys and its raw values stay in the input until somebody asks
+ * for them. Most maps are structs that become a record at once. A `Map`, a string for each key and
+ * a view for each text would cost several times as much as that record.
+ *
+ * As in Go, the last of several equal keys counts.
+ */
+export class DecodedMap implements ValueMap {
+  readonly input: Bytes;
+  readonly slots: readonly Value[];
+  #whole: Map<string, Value> | undefined;
+
+  constructor(input: Bytes, slots: readonly Value[]) {
+    this.input = input;
+    this.slots = slots;
+  }
+
+  get size(): number {
+    return this.#asMap().size;
+  }
+
+  /** True if each value is nil, zero, false or empty text. */
+  get isZero(): boolean {
+    const { slots } = this;
+    for (let at = 0; at < slots.length; at += entrySlots) {
+      const value = slots[at + 2];
+      if (slots[at + 3] !== 0 && value !== null && value !== 0 && value !== false) return false;
+    }
+    return true;
+  }
+
+  has(key: string): boolean {
+    return this.get(key) !== undefined;
+  }
+
+  get(key: string): Value | undefined {
+    const at = this.#find(key);
+    return at === undefined ? this.#asMap().get(key) : at < 0 ? undefined : this.#valueAt(at);
+  }
+
+  /** Like `get`, but may return a raw value as text, which spares the view. */
+  getText(key: string): Value | string | undefined {
+    const at = this.#find(key);
+    return at === undefined ? this.#asMap().get(key) : at < 0 ? undefined : this.#textAt(at);
+  }
+
+  /** Visits all entries in the order of the input, with raw values as text. */
+  forEachText(visit: (value: Value | string, key: string) => void): void {
+    for (let at = 0; at < this.slots.length; at += entrySlots) visit(this.#textAt(at), this.#keyAt(at));
+  }
+
+  forEach(visit: (value: Value, key: string, map: ValueMap) => void): void {
+    this.#asMap().forEach(visit);
+  }
+
+  keys(): ReturnType<ValueMap["keys"]> {
+    return this.#asMap().keys();
+  }
+
+  values(): ReturnType<ValueMap["values"]> {
+    return this.#asMap().values();
+  }
+
+  entries(): ReturnType<ValueMap["entries"]> {
+    return this.#asMap().entries();
+  }
+
+  [Symbol.iterator](): ReturnType<ValueMap["entries"]> {
+    return this.entries();
+  }
+
+  /** The first slot of the entry, or -1 if there is none. Undefined if a hash must decide. */
+  #find(key: string): number | undefined {
+    const { input, slots } = this;
+    const { length } = key;
+    if (slots.length > comparedKeysMax * entrySlots) return undefined;
+    // Only ASCII has the same code units as bytes.
+    for (let index = 0; index < length; index++) if (key.charCodeAt(index) > 127) return undefined;
+    for (let at = slots.length - entrySlots; at >= 0; at -= entrySlots) {
+      if (slots[at + 1] !== length) continue;
+      const start = slots[at] as number;
+      let equal = 0;
+      while (equal < length && input[start + equal] === key.charCodeAt(equal)) equal++;
+      if (equal === length) return at;
+    }
+    return -1;
+  }
+
+  #keyAt(at: number): string {
+    return textIn(this.input, this.slots[at] as number, this.slots[at + 1] as number);
+  }
+
+  #valueAt(at: number): Value {
+    const value = this.slots[at + 2] as Value;
+    const length = this.slots[at + 3] as number;
+    return length === notRaw ? value : this.input.subarray(value as number, (value as number) + length);
+  }
+
+  #textAt(at: number): Value | string {
+    const value = this.slots[at + 2] as Value;
+    const length = this.slots[at + 3] as number;
+    return length === notRaw ? value : textIn(this.input, value as number, length);
+  }
+
+  #asMap(): Map<string, Value> {
+    if (this.#whole !== undefined) return this.#whole;
+    this.#whole = new Map();
+    for (let at = 0; at < this.slots.length; at += entrySlots) this.#whole.set(this.#keyAt(at), this.#valueAt(at));
+    return this.#whole;
   }
 }
 
 class Reader {
   at: number;
   readonly #bytes: Bytes;
-  readonly #view: DataView;
   #valuesLeft: number;
 
   constructor(bytes: Bytes, from: number, valuesMax: number) {
     this.at = from;
     this.#bytes = bytes;
     this.#valuesLeft = valuesMax;
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
 
   value(depth: number): Value {
     if (depth > depthMax) throw new Malformed("nested too deep");
+    const length = this.#rawLength();
+    if (length !== notRaw) return this.#raw(length);
     const code = this.#unsigned(1);
     if (code < 0x80) return code;
     if (code < 0x90) return this.#map(code & 15, depth);
     if (code < 0xa0) return this.#array(code & 15, depth);
-    if (code < 0xc0) return this.#raw(code & 31);
     if (code >= 0xe0) return code - 0x100;
     switch (code) {
       case 0xc0:
@@ -412,19 +552,10 @@ class Reader {
         return false;
       case 0xc3:
         return true;
-      case 0xc4:
-      case 0xd9:
-        return this.#raw(this.#unsigned(1));
-      case 0xc5:
-      case 0xda:
-        return this.#raw(this.#unsigned(2));
-      case 0xc6:
-      case 0xdb:
-        return this.#raw(this.#unsigned(4));
       case 0xca:
-        return this.#view.getFloat32(this.#take(4));
+        return this.#wide(4).getFloat32(0);
       case 0xcb:
-        return this.#view.getFloat64(this.#take(8));
+        return this.#wide(8).getFloat64(0);
       case 0xcc:
         return this.#unsigned(1);
       case 0xcd:
@@ -432,15 +563,15 @@ class Reader {
       case 0xce:
         return this.#unsigned(4);
       case 0xcf:
-        return narrowed(this.#view.getBigUint64(this.#take(8)));
+        return narrowed(this.#wide(8).getBigUint64(0));
       case 0xd0:
-        return this.#view.getInt8(this.#take(1));
+        return this.#wide(1).getInt8(0);
       case 0xd1:
-        return this.#view.getInt16(this.#take(2));
+        return this.#wide(2).getInt16(0);
       case 0xd2:
-        return this.#view.getInt32(this.#take(4));
+        return this.#wide(4).getInt32(0);
       case 0xd3:
-        return narrowed(this.#view.getBigInt64(this.#take(8)));
+        return narrowed(this.#wide(8).getBigInt64(0));
       case 0xdc:
         return this.#array(this.#unsigned(2), depth);
       case 0xdd:
@@ -467,23 +598,29 @@ class Reader {
   #map(length: number, depth: number): Value {
     if (length * 2 > this.#bytes.length - this.at) throw new Malformed("map longer than its input");
     this.#expect(length * 2);
-    const map = new Map<string, Value>();
-    for (let index = 0; index < length; index++) {
-      const key = this.#key(depth + 1);
-      map.set(key, this.value(depth + 1));
+    if (length > 0 && depth >= depthMax) throw new Malformed("nested too deep");
+    const slots: Value[] = new Array(length * entrySlots);
+    for (let at = 0; at < slots.length; at += entrySlots) {
+      const keyLength = this.#rawLength();
+      if (keyLength === notRaw) throw new Malformed("map key is no string");
+      slots[at] = this.#take(keyLength);
+      slots[at + 1] = keyLength;
+      const rawLength = this.#rawLength();
+      slots[at + 2] = rawLength === notRaw ? this.value(depth + 1) : this.#take(rawLength);
+      slots[at + 3] = rawLength;
     }
-    return map;
+    return new DecodedMap(this.#bytes, slots);
   }
 
-  #key(depth: number): string {
-    const code = this.#bytes[this.at] ?? 0;
-    if (code >= 0xa0 && code < 0xc0) {
-      const length = code & 31;
-      return internedText(this.#bytes, this.#take(1 + length) + 1, length);
-    }
-    const key = this.value(depth);
-    if (!(key instanceof Uint8Array)) throw new Malformed("map key is no string");
-    return shortText(key);
+  /** Reads the head of the next value if that is raw, str or bin. */
+  #rawLength(): number {
+    const code = this.#bytes[this.#take(1)] as number;
+    if (code >= 0xa0 && code < 0xc0) return code & 31;
+    if (code === 0xda || code === 0xc5) return this.#unsigned(2);
+    if (code === 0xd9 || code === 0xc4) return this.#unsigned(1);
+    if (code === 0xdb || code === 0xc6) return this.#unsigned(4);
+    this.at--;
+    return notRaw;
   }
 
   #raw(length: number): Bytes {
@@ -507,9 +644,16 @@ class Reader {
   }
 
   #unsigned(size: 1 | 2 | 4): number {
+    let value = 0;
+    for (let at = this.#take(size); at < this.at; at++) value = value * 256 + (this.#bytes[at] as number);
+    return value;
+  }
+
+  /** Returns a view that begins with the next `size` bytes, until the next call. */
+  #wide(size: number): DataView {
     const start = this.#take(size);
-    if (size === 1) return this.#bytes[start] as number;
-    return size === 2 ? this.#view.getUint16(start) : this.#view.getUint32(start);
+    for (let index = 0; index < size; index++) wideBytes[index] = this.#bytes[start + index] as number;
+    return wide;
   }
 
   /** Skips `length` bytes and returns where they start. */
@@ -526,26 +670,17 @@ class Reader {
  * equals the order by byte.
  */
 function sortedNames(fields: Struct): string[] {
-  return Object.keys(fields)
-    .filter((name) => fields[name] !== undefined)
-    .sort();
-}
-
-/** Recent keys of maps, by a hash of their bytes. A list repeats the same few in every item. */
-const internedTexts: string[] = new Array(1024).fill("");
-
-function internedText(bytes: Bytes, start: number, length: number): string {
-  let hash = length;
-  for (let at = 0; at < length; at++) hash = (hash * 31 + (bytes[start + at] as number)) | 0;
-  const slot = (hash ^ (hash >>> 10)) & (internedTexts.length - 1);
-  const known = internedTexts[slot] as string;
-  let equal = 0;
-  if (known.length === length) while (equal < length && known.charCodeAt(equal) === bytes[start + equal]) equal++;
-  if (equal === length && known.length === length) return known;
-  const key = shortText(bytes.subarray(start, start + length));
-  // Only ASCII has the same code units as bytes.
-  if (!/\P{ASCII}/u.test(key)) internedTexts[slot] = key;
-  return key;
+  const names: string[] = [];
+  let isSorted = true;
+  let last = "";
+  for (const name of Object.keys(fields)) {
+    if (fields[name] === undefined) continue;
+    if (name < last) isSorted = false;
+    names.push(name);
+    last = name;
+  }
+  // The structs that fill long lists are written in order, which spares this.
+  return isSorted ? names : names.sort();
 }
 
 function narrowed(value: bigint): number | bigint {
@@ -564,7 +699,23 @@ export function nearestInt64(value: bigint): bigint {
  * names.
  */
 export function shortText(bytes: Bytes): string {
-  if (bytes.length > shortMax) return fieldText(bytes);
-  for (let at = 0; at < bytes.length; at++) if ((bytes[at] as number) > 127) return fieldText(bytes);
-  return String.fromCharCode.apply(null, bytes as unknown as number[]);
+  return textIn(bytes, 0, bytes.length);
+}
+
+/** One array for each length. Engines pass a plain array as arguments faster than a typed one. */
+const codeUnits: readonly number[][] = Array.from({ length: shortMax + 1 }, (_, length) => new Array(length).fill(0));
+
+function textIn(bytes: Bytes, start: number, length: number): string {
+  if (length === 0) return "";
+  if (length <= shortMax) {
+    const units = codeUnits[length] as number[];
+    let bits = 0;
+    for (let index = 0; index < length; index++) {
+      const byte = bytes[start + index] as number;
+      units[index] = byte;
+      bits |= byte;
+    }
+    if (bits < 128) return String.fromCharCode.apply(null, units);
+  }
+  return fieldText(bytes.subarray(start, start + length));
 }

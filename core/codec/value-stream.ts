@@ -35,7 +35,7 @@ export interface ValueLimits extends DecodeLimits {
 export class ValueReader {
   readonly #source: ByteSource;
   #buffer: Bytes = emptyBytes;
-  /** Unread bytes are #buffer[#start, #end). */
+  /** Unread bytes are #buffer[#start, #end). Bytes before #end are never written again. */
   #start = 0;
   #end = 0;
   #taken = 0;
@@ -60,7 +60,7 @@ export class ValueReader {
     return this.#buffer[this.#start++];
   }
 
-  /** The next `length` bytes, copied. Throws `Malformed` when the source ends before. */
+  /** The next `length` bytes. Throws `Malformed` when the source ends before. */
   async exactly(length: number): Promise<Bytes> {
     if (!(await this.#have(length))) throw new Malformed("connection ended within a message");
     return this.#cut(length);
@@ -74,7 +74,7 @@ export class ValueReader {
     const length = await this.measure(bytesMax, limits?.charge);
     if (length === undefined) return undefined;
     if (length > bytesMax) throw new Malformed(`value is larger than ${bytesMax} bytes`);
-    return decode(this.#cutValue(length), limits);
+    return decode(this.#cut(length), limits);
   }
 
   /**
@@ -112,7 +112,7 @@ export class ValueReader {
       if (!scan.advance(arrived, arrived.length)) break;
       length = scan.at;
     }
-    return decodeAll(this.#cutValue(length));
+    return decodeAll(this.#cut(length));
   }
 
   /**
@@ -126,7 +126,7 @@ export class ValueReader {
       const isWhole = scan.advance(this.#buffer.subarray(this.#start, this.#end), left);
       if (scan.lengthMin > left) throw new Malformed(`value is larger than ${bytesMax} bytes`);
       const arrived = Math.min(scan.at, this.#end - this.#start);
-      if (arrived > 0) pieces.push(this.#cutValue(arrived));
+      if (arrived > 0) pieces.push(this.#cut(arrived));
       if (isWhole) return new Encoded(pieces);
       scan.at -= arrived;
       left -= arrived;
@@ -163,9 +163,15 @@ export class ValueReader {
     const chunk = await this.#source.read();
     if (chunk === undefined) return false;
     const held = this.#end - this.#start;
+    if (held === 0) {
+      // The view is a plain one, because `slice` of Node's buffers does not copy.
+      this.#buffer = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
+      this.#start = 0;
+      this.#end = chunk.length;
+      return true;
+    }
     if (this.#end + chunk.length > this.#buffer.length) {
-      const room = Math.max(this.#buffer.length, held + chunk.length);
-      const larger = held + chunk.length > this.#buffer.length ? new Uint8Array(Math.max(room, 2 * held)) : this.#buffer;
+      const larger = new Uint8Array(Math.max(held + chunk.length, 2 * held));
       larger.set(this.#buffer.subarray(this.#start, this.#end));
       this.#buffer = larger;
       this.#start = 0;
@@ -177,20 +183,17 @@ export class ValueReader {
   }
 
   /**
-   * Cuts off a value, and releases the buffer if it is empty. The next value may take long to
-   * arrive, there may be thousands of streams, and this value may have been large.
+   * Copies only a small part, which would keep the whole buffer in memory. Releases the buffer if
+   * it is empty: the next value may take long to arrive, and there may be thousands of streams.
    */
-  #cutValue(length: number): Bytes {
-    const content = this.#cut(length);
-    if (this.#end === 0) this.#buffer = emptyBytes;
-    return content;
-  }
-
   #cut(length: number): Bytes {
-    const part = this.#buffer.slice(this.#start, this.#start + length);
-    this.#start += length;
+    const [start, end] = [this.#start, this.#start + length];
+    const isLarge = 2 * length >= this.#buffer.buffer.byteLength;
+    const part = isLarge ? this.#buffer.subarray(start, end) : this.#buffer.slice(start, end);
+    this.#start = end;
     this.#taken += length;
-    if (this.#start === this.#end) {
+    if (end === this.#end) {
+      this.#buffer = emptyBytes;
       this.#start = 0;
       this.#end = 0;
     }

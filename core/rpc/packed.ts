@@ -6,7 +6,7 @@
  * with the kind as `EntryKind`. Replies are forwarded unread, so their methods pack them.
  */
 import { Fields } from "../codec/fields.ts";
-import { decodeFirst, type Encodable, Encoded, encodePieces, Malformed, type Value } from "../codec/msgpack.ts";
+import { decodeFirst, type Encodable, Encoded, encodePieces, isMap, Malformed, type Value } from "../codec/msgpack.ts";
 import type { Bytes } from "../types/bytes.ts";
 
 const packedMethods: ReadonlySet<string> = new Set(["ConfigEntry.Apply", "ConfigEntry.Delete"]);
@@ -40,7 +40,7 @@ export class Unpacker {
 /** The arguments of any call, as they are sent. */
 export function sentArgs(method: string, args: Encodable): Encodable {
   if (!packedMethods.has(method)) return args;
-  const fields: ReadonlyMap<string, Encodable> = args instanceof Map ? args : new Map(Object.entries(args ?? {}));
+  const fields: ReadonlyMap<string, Encodable> = isMap(args) ? args : new Map(Object.entries(args ?? {}));
   return packed(fields.get("EntryKind") ?? "", args);
 }
 

@@ -13,7 +13,7 @@ import { Buffer, isUtf8 } from "node:buffer";
 import { readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { join } from "node:path";
-import { decodeAll, type Encodable, encode, Malformed, type Value } from "../../core/codec/msgpack.ts";
+import { decodeAll, type Encodable, encode, Malformed, type Value, isMap } from "../../core/codec/msgpack.ts";
 import type { Address } from "../../core/ports/net.ts";
 import { firstByte } from "../../core/rpc/first-byte.ts";
 import { packed } from "../../core/rpc/packed.ts";
@@ -221,7 +221,7 @@ export class Replay {
     const last = this.#reads.get(read);
     let hasChanged = false;
     const mapped = (value: Value, field = ""): Encodable => {
-      if (value instanceof Map) return new Map([...value].map(([name, inner]) => [name, mapped(inner, name)]));
+      if (isMap(value)) return new Map([...value].map(([name, inner]) => [name, mapped(inner, name)]));
       if (Array.isArray(value)) return value.map((inner) => mapped(inner));
       if (typeof value !== "number" || !/^(?:MinQuery|Modify)Index$/.test(field)) return value;
       const index = field === "MinQueryIndex" && last?.recorded === value ? last.live : this.#likeness.liveIndex(value);
@@ -272,7 +272,7 @@ function valuesIn(bytes: Uint8Array): readonly Value[] | undefined {
 
 /** Turns msgpack into JSON. Packed values become a list, and a time becomes text, or "" if zero. */
 function plain(value: Value, field?: string | number): unknown {
-  if (value instanceof Map) return Object.fromEntries([...value].map(([name, inner]) => [name, plain(inner, name)]));
+  if (isMap(value)) return Object.fromEntries([...value].map(([name, inner]) => [name, plain(inner, name)]));
   if (Array.isArray(value)) return value.map(plain);
   if (!(value instanceof Uint8Array)) return typeof value === "bigint" ? Number(value) : value;
   const bytes = Buffer.from(value);
@@ -282,5 +282,5 @@ function plain(value: Value, field?: string | number): unknown {
     return bytes.readBigInt64BE(1) === 0n ? "" : "2000-01-01T00:00:00Z";
   if (isUtf8(bytes)) return bytes.toString();
   const values = valuesIn(value);
-  return values?.some((inner) => inner instanceof Map) ? values.map(plain) : bytes.toString("hex");
+  return values?.some((inner) => isMap(inner)) ? values.map(plain) : bytes.toString("hex");
 }

@@ -3,7 +3,7 @@
  * records, as in JSON.
  */
 import { type Fields, textOf as textOfBytes } from "../../codec/fields.ts";
-import { type Encodable, Malformed, type Value } from "../../codec/msgpack.ts";
+import { type Encodable, isMap, Malformed, type Value } from "../../codec/msgpack.ts";
 import { type Json, type JsonObject, withoutEmpty } from "../../types/json.ts";
 import { formatDuration, parseDuration } from "../../go/duration.ts";
 import { numberOf, textOf } from "./proxy.ts";
@@ -39,7 +39,7 @@ export function encodeDefinition(definition: JsonObject): Encodable {
 
 /** Leaves out empty fields. Throws `Malformed`. */
 export function decodeDefinition(fields: Fields): JsonObject {
-  if (fields.map.size === 0) return {};
+  if (fields.isZero) return {};
   return withoutEmpty({
     Interval: durationText(fields, "Interval"),
     OutputMaxSize: fields.unsigned("OutputMaxSize"),
@@ -89,9 +89,9 @@ function encodeHeader(value: Json | undefined): Encodable {
 
 function decodeHeader(value: Value): Json {
   if (value === null) return null;
-  if (!(value instanceof Map)) throw new Malformed("Header is not a map");
+  if (!isMap(value)) throw new Malformed("Header is not a map");
   const headers: [string, readonly string[] | null][] = [];
-  for (const [name, items] of value as ReadonlyMap<string, Value>) {
+  for (const [name, items] of value) {
     if (items !== null && !Array.isArray(items)) throw new Malformed("Header is not a map of lists");
     headers.push([name, (items as readonly Value[] | null)?.map((item) => textOfBytes(item, "Header")) ?? null]);
   }

@@ -24,6 +24,7 @@ function encodeField(shape: FieldShape, value: Json): Encodable {
 
 /** Returns undefined if no field is set, as for every ordinary service. Throws `Malformed`. */
 export function decodeProxy(fields: Fields): JsonObject | undefined {
+  if (fields.isZero) return undefined;
   const proxy = decodeStruct(proxyShape, fields);
   return isEmpty(proxy) ? undefined : proxy;
 }

@@ -2,6 +2,9 @@
  * The records of the catalog as Consul's structs. Encoders write the fields that came after 1.8
  * only if they are set. Decoders accept what Go accepts: a missing or nil field is zero, and
  * unknown fields are ignored. Decoders throw `Malformed`.
+ *
+ * Nodes, services and checks fill long lists. Their encoders name the fields in the order of the
+ * wire, so that nothing has to be sorted.
  */
 import { rejected } from "../../types/errors.ts";
 import { defaultPort } from "../../catalog/model/ports.ts";
@@ -59,8 +62,8 @@ export function withoutIndexes<Record extends Indexed>(record: Record): Omit<Rec
   return fields;
 }
 
-export function encodeLocality(locality: Locality | undefined, name = "Locality"): Struct {
-  return locality === undefined ? {} : { [name]: { Region: locality.region, Zone: locality.zone } };
+export function encodeLocality(locality: Locality | undefined, name = "Locality"): Struct | undefined {
+  return locality && { [name]: { Region: locality.region, Zone: locality.zone } };
 }
 
 export function decodeLocality(fields: Fields, name = "Locality"): { readonly locality: Locality } | undefined {
@@ -84,14 +87,15 @@ export function requireLocal(fields: Fields): Fields {
 
 export function encodeNode(node: NodeRecord): Struct {
   return {
-    ID: node.id,
-    Node: node.node,
     Address: node.address,
+    CreateIndex: node.createIndex,
     Datacenter: node.datacenter,
-    TaggedAddresses: encodeMap(node.taggedAddresses),
+    ID: node.id,
     Meta: encodeMap(node.meta),
+    ModifyIndex: node.modifyIndex,
+    Node: node.node,
+    TaggedAddresses: encodeMap(node.taggedAddresses),
     ...encodeLocality(node.locality),
-    ...encodeIndexed(node),
   };
 }
 
@@ -103,8 +107,9 @@ export function decodeNode(fields: Fields): NodeRecord {
     datacenter: fields.text("Datacenter"),
     taggedAddresses: stringMapField(fields, "TaggedAddresses"),
     meta: stringMapField(fields, "Meta"),
+    createIndex: fields.unsigned("CreateIndex"),
+    modifyIndex: fields.unsigned("ModifyIndex"),
     ...decodeLocality(fields),
-    ...decodeIndexed(fields),
   };
 }
 
@@ -116,29 +121,36 @@ export function decodeNode(fields: Fields): NodeRecord {
  */
 export function encodeService(service: ServiceFields & Partial<Indexed>): Struct {
   return {
-    Kind: service.kind,
-    ID: service.id,
-    Service: service.service,
-    Tags: listOrNil(service.tags),
     Address: service.address,
-    TaggedAddresses: encodeAddresses(service.taggedAddresses),
+    Connect: { Native: service.connectNative, SidecarService: null },
+    CreateIndex: service.createIndex ?? 0,
+    EnableTagOverride: service.enableTagOverride,
+    ID: service.id,
+    Kind: service.kind,
+    LocallyRegisteredAsSidecar: false,
     Meta: encodeMap(service.meta),
+    ModifyIndex: service.modifyIndex ?? 0,
     Port: service.port,
+    Proxy: encodeProxy(service.proxy),
+    Service: service.service,
+    TaggedAddresses: encodeAddresses(service.taggedAddresses),
+    Tags: listOrNil(service.tags),
+    Weights: { Passing: service.weights.passing, Warning: service.weights.warning },
     ...encodePorts("Ports", service.ports),
     ...(service.socketPath && { SocketPath: service.socketPath }),
     ...encodeLocality(service.locality),
-    Weights: { Passing: service.weights.passing, Warning: service.weights.warning },
-    EnableTagOverride: service.enableTagOverride,
-    Proxy: encodeProxy(service.proxy),
-    Connect: { Native: service.connectNative, SidecarService: null },
-    LocallyRegisteredAsSidecar: false,
-    CreateIndex: service.createIndex ?? 0,
-    ModifyIndex: service.modifyIndex ?? 0,
   };
 }
 
 export function decodeService(fields: Fields): ServiceFields & Indexed {
+  const { node: _node, ...service } = decodeServiceRecord(fields, "");
+  return service;
+}
+
+export function decodeServiceRecord(fields: Fields, node: string): ServiceRecord {
+  const ports = decodePorts(fields, "Ports");
   return {
+    node,
     kind: fields.text("Kind"),
     id: fields.text("ID"),
     service: fields.text("Service"),
@@ -146,26 +158,22 @@ export function decodeService(fields: Fields): ServiceFields & Indexed {
     address: fields.text("Address"),
     taggedAddresses: decodeAddresses(fields, "TaggedAddresses"),
     meta: stringMapField(fields, "Meta"),
-    port: fields.int64("Port") || defaultPort(decodePorts(fields, "Ports")),
-    ports: decodePorts(fields, "Ports"),
-    ...decodeSocketPath(fields, "SocketPath"),
-    ...decodeLocality(fields),
+    port: fields.int64("Port") || defaultPort(ports),
+    ports,
     weights: decodeWeights(pointer(fields, "Weights")),
     enableTagOverride: fields.flag("EnableTagOverride"),
     proxy: decodeProxy(fields.fields("Proxy")),
     connectNative: fields.fields("Connect").flag("Native"),
-    ...decodeIndexed(fields),
+    createIndex: fields.unsigned("CreateIndex"),
+    modifyIndex: fields.unsigned("ModifyIndex"),
+    ...decodeSocketPath(fields, "SocketPath"),
+    ...decodeLocality(fields),
   };
 }
 
-export function decodeServiceRecord(fields: Fields, node: string): ServiceRecord {
-  return { node, ...decodeService(fields) };
-}
-
 /** Agents of Consul 1.8 do not know this field, so it is sent only if it is set. */
-function encodePorts(name: string, ports: readonly ServicePort[] | undefined): Struct {
-  if (ports === undefined) return {};
-  return { [name]: ports.map((port) => ({ Name: port.name, Port: port.port, Default: port.isDefault })) };
+function encodePorts(name: string, ports: readonly ServicePort[] | undefined): Struct | undefined {
+  return ports && { [name]: ports.map((port) => ({ Name: port.name, Port: port.port, Default: port.isDefault })) };
 }
 
 function decodePorts(fields: Fields, name: string): readonly ServicePort[] | undefined {
@@ -264,11 +272,10 @@ export function decodeInstance(fields: Fields): ServiceInstance {
 
 // ---- structs.HealthCheck
 
-const noDefinition = encodeDefinition({});
-
+/** Most checks have no definition. Its 18 empty fields would be two fifths of their bytes. */
 function definitionOf(definition: JsonObject): Encodable {
   for (const _ in definition) return encodeDefinition(definition);
-  return noDefinition;
+  return {};
 }
 
 /** Encodes a check of a registration. Without `node`, the check belongs to the registered node. */
@@ -278,22 +285,23 @@ export function encodeCheckFields(check: CheckFields & { readonly node?: string 
 
 export function encodeCheck(check: CheckRecord): Struct {
   return {
-    Node: check.node,
     CheckID: check.checkId,
+    CreateIndex: check.createIndex,
+    Definition: definitionOf(check.definition),
+    ModifyIndex: check.modifyIndex,
     Name: check.name,
-    Status: check.status,
+    Node: check.node,
     Notes: check.notes,
     Output: check.output,
     ServiceID: check.serviceId,
     ServiceName: check.serviceName,
     ServiceTags: listOrNil(check.serviceTags),
+    Status: check.status,
     Type: check.type,
     // Structs of Consul 1.8 do not have these three.
-    ...(check.interval === undefined ? {} : { Interval: check.interval }),
-    ...(check.timeout === undefined ? {} : { Timeout: check.timeout }),
-    ...(check.exposedPort === undefined ? {} : { ExposedPort: check.exposedPort }),
-    Definition: definitionOf(check.definition),
-    ...encodeIndexed(check),
+    ...(check.interval !== undefined && { Interval: check.interval }),
+    ...(check.timeout !== undefined && { Timeout: check.timeout }),
+    ...(check.exposedPort !== undefined && { ExposedPort: check.exposedPort }),
   };
 }
 
@@ -313,14 +321,15 @@ export function decodeCheck(fields: Fields): CheckRecord {
     timeout: fields.text("Timeout") || undefined,
     exposedPort: fields.int64("ExposedPort") || undefined,
     definition: decodeDefinition(fields.fields("Definition")),
-    ...decodeIndexed(fields),
+    createIndex: fields.unsigned("CreateIndex"),
+    modifyIndex: fields.unsigned("ModifyIndex"),
   };
 }
 
 // ---- structs.CheckServiceNode
 
 export function encodeCheckedInstance({ node, service, checks }: CheckedInstance): Struct {
-  return { Node: encodeNode(node), Service: encodeService(service), Checks: listOrNil(checks.map(encodeCheck)) };
+  return { Checks: listOrNil(checks.map(encodeCheck)), Node: encodeNode(node), Service: encodeService(service) };
 }
 
 export function decodeCheckedInstance(fields: Fields): CheckedInstance {

@@ -1,6 +1,6 @@
 /** Values that occur in several of Consul's structs: durations, maps and free-form data. */
 import { Fields, textMapOf } from "../../codec/fields.ts";
-import { type Encodable, Float, Malformed, nearestInt64, type Value } from "../../codec/msgpack.ts";
+import { type Encodable, Float, isMap, Malformed, nearestInt64, type Value } from "../../codec/msgpack.ts";
 import { millisOfNanoseconds } from "../../go/duration.ts";
 import type { Json, JsonObject, StringMap } from "../../types/json.ts";
 import { type Bytes, strictText } from "../../types/bytes.ts";
@@ -77,8 +77,7 @@ export function decodeJson(value: Value): Json {
   if (Array.isArray(value)) return (value as readonly Value[]).map(decodeJson);
   // Object.fromEntries defines properties instead of assigning them, so "__proto__" is a key like
   // any other.
-  if (value instanceof Map)
-    return Object.fromEntries([...(value as ReadonlyMap<string, Value>)].map(([key, item]) => [key, decodeJson(item)]));
+  if (isMap(value)) return Object.fromEntries([...value].map(([key, item]) => [key, decodeJson(item)]));
   return value as null | boolean | number;
 }
 
@@ -89,7 +88,8 @@ export function structs(fields: Fields, name: string): readonly Fields[] {
 
 /** Reads a pointer to a struct. Returns undefined for nil. */
 export function pointer(fields: Fields, name: string): Fields | undefined {
-  return fields.value(name) === null ? undefined : fields.fields(name);
+  const value = fields.value(name);
+  return value === null ? undefined : new Fields(value);
 }
 
 /** Decodes a reply that is only a list of texts. */

@@ -1,7 +1,19 @@
 import { fc } from "../../support/property.ts";
-import { decode, depthMax, type Encodable, encode, Float, Malformed, type Value } from "../../../core/codec/msgpack.ts";
+import {
+  decode,
+  depthMax,
+  type Encodable,
+  encode,
+  encodeList,
+  Float,
+  isMap,
+  Malformed,
+  type Value,
+} from "../../../core/codec/msgpack.ts";
+import { Fields } from "../../../core/codec/fields.ts";
 import { sourceOf, ValueReader } from "../../../core/codec/value-stream.ts";
 import { equalBytes, text, toHex, utf8 } from "../../../core/types/bytes.ts";
+import { finish } from "../../../core/types/steps.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { bytesOf } from "../swim/support.ts";
 
@@ -13,6 +25,12 @@ function trickling(content: number[], chunk: number): ValueReader {
 }
 
 const hexOf = (value: Encodable) => toHex(encode(value));
+
+/** The same value with the platform's maps, which tests can compare. */
+function plain(value: Value | undefined): Value | undefined {
+  if (Array.isArray(value)) return value.map(plain) as Value[];
+  return isMap(value) ? new Map([...value].map(([key, item]) => [key, plain(item) as Value])) : value;
+}
 
 describe("msgpack", () => {
   it("writes each integer in its smallest form", () => {
@@ -82,19 +100,55 @@ describe("msgpack", () => {
       assert.equal(text(decode(bytesOf(hex)) as Uint8Array), "abc");
     }
     assert.deepEqual(
-      decode(bytesOf("82a16201a161c0")),
+      plain(decode(bytesOf("82a16201a161c0"))),
       new Map<string, Value>([
         ["b", 1],
         ["a", null],
       ]),
     );
-    assert.deepEqual(decode(bytesOf("de0001a161c3")), new Map([["a", true]]));
+    assert.deepEqual(plain(decode(bytesOf("de0001a161c3"))), new Map([["a", true]]));
   });
 
   it("reads each key as it is, also among thousands that are alike", () => {
     const keys = ["", "é", "Ã©", ...Array.from({ length: 5000 }, (_, at) => `key ${at}`)];
     const encoded = encode(new Map(keys.map((key) => [key, 0])));
     for (const _ of ["first", "again"]) assert.deepEqual([...(decode(encoded) as Map<string, unknown>).keys()], keys);
+  });
+
+  it("finds each field of a small or a large map, and of equal keys the last", () => {
+    const key = fc.oneof(fc.constantFrom("", "a", "b", "ab", "é", "Ã©", "__proto__"), fc.string({ unit: "grapheme" }));
+    fc.assert(
+      fc.property(
+        fc.array(fc.tuple(key, fc.string({ unit: "grapheme" })), { maxLength: 50, size: "max" }),
+        key,
+        (pairs, asked) => {
+          const bytes = Uint8Array.from([0xde, 0, pairs.length, ...pairs.flat().flatMap((part) => [...encode(part)])]);
+          const expected = new Map(pairs);
+          const fields = new Fields(decode(bytes));
+          for (const name of [asked, ...expected.keys()]) {
+            assert.equal(fields.has(name), expected.has(name));
+            assert.equal(fields.text(name), expected.get(name) ?? "");
+          }
+          assert.deepEqual(new Fields(new Map([["all", decode(bytes)]])).textMap("all"), Object.fromEntries(pairs));
+        },
+      ),
+    );
+  });
+
+  it("a struct is zero only if none of its fields says anything", () => {
+    const isZero = (struct: Encodable) => new Fields(decode(encode(struct))).isZero;
+    const zeros = { A: "", B: 0, C: false, D: null };
+    assert.ok(isZero(zeros) && isZero({}) && isZero(null));
+    for (const E of ["x", 1, -1, 0.5, Number.NaN, true, ["x"], { F: 1 }]) assert.equal(isZero({ ...zeros, E }), false, `${E}`);
+  });
+
+  it("an encoded value stays the same while others are encoded, also in turns", () => {
+    const first = encode("first");
+    const steps = encodeList(["a", undefined, "b"], { encodeItem: (item) => item });
+    steps.next();
+    encode("other");
+    assert.deepEqual(encode(finish(steps).list), encode(["a", "b"]));
+    assert.equal(text(decode(first) as Uint8Array), "first");
   });
 
   it("skips extensions and reads them as nil", () => {
@@ -173,10 +227,10 @@ describe("msgpack", () => {
     await fc.assert(
       fc.asyncProperty(encodable, fc.integer({ min: 1, max: 50 }), async (value, chunk) => {
         const bytes = encode(value);
-        assert.deepEqual(decode(bytes), decodedForm(value));
+        assert.deepEqual(plain(decode(bytes)), decodedForm(value));
         const reader = trickling([...bytes, ...bytes], chunk);
-        assert.deepEqual(await reader.value(bytes.length), decodedForm(value));
-        assert.deepEqual(await reader.value(bytes.length), decodedForm(value));
+        assert.deepEqual(plain(await reader.value(bytes.length)), decodedForm(value));
+        assert.deepEqual(plain(await reader.value(bytes.length)), decodedForm(value));
         assert.equal(await reader.value(1), undefined);
       }),
     );
@@ -194,7 +248,7 @@ describe("msgpack", () => {
         const { length } = await reader.head();
         const found: Value[] = [];
         while (found.length < length) found.push(...(await reader.values(Math.min(7, length - found.length), bytes.length)));
-        assert.deepEqual(found, items.map(decodedForm));
+        assert.deepEqual(plain(found), items.map(decodedForm));
         assert.equal(await reader.value(1), undefined);
       }),
     );
@@ -221,7 +275,7 @@ describe("msgpack", () => {
         }
         try {
           const first = await new ValueReader(sourceOf(noise)).value(1000);
-          if (whole !== undefined) assert.deepEqual(first, whole);
+          if (whole !== undefined) assert.deepEqual(plain(first), plain(whole));
         } catch (error) {
           assert.ok(error instanceof Malformed && whole === undefined);
         }

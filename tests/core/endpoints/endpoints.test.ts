@@ -2,7 +2,7 @@ import { fc } from "../../support/property.ts";
 import { CoordinateBatch } from "../../../core/endpoints/coordinate-batch.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
 import { Fields } from "../../../core/codec/fields.ts";
-import { decode, type Encodable, encode, Malformed, type Value } from "../../../core/codec/msgpack.ts";
+import { decode, type Encodable, encode, Malformed, type Value, isMap } from "../../../core/codec/msgpack.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -14,7 +14,7 @@ type Shown = null | boolean | number | bigint | string | readonly Shown[] | { re
 function shown(value: Value): Shown {
   if (value instanceof Uint8Array) return new TextDecoder().decode(value);
   if (Array.isArray(value)) return (value as readonly Value[]).map(shown);
-  if (value instanceof Map)
+  if (isMap(value))
     return Object.fromEntries([...(value as ReadonlyMap<string, Value>)].map(([key, item]) => [key, shown(item)]));
   return value as null | boolean | number | bigint;
 }

@@ -4,7 +4,7 @@
  */
 import type { Answers, QueryKind, QueryOf } from "../../../core/catalog/model/queries.ts";
 import { Fields } from "../../../core/codec/fields.ts";
-import { decode, type Encodable, encode, type Value, type ValueMap } from "../../../core/codec/msgpack.ts";
+import { decode, type Encodable, encode, type Value, type ValueMap, isMap } from "../../../core/codec/msgpack.ts";
 import { sourceOf, ValueReader } from "../../../core/codec/value-stream.ts";
 import { readRequest, readResponse } from "../../../core/rpc/codec.ts";
 import {
@@ -32,11 +32,11 @@ const ownWords = new Set(["MaxStaleDuration"]);
 function comparable(value: Value): unknown {
   if (value instanceof Uint8Array) return toHex(value);
   if (Array.isArray(value)) return (value as readonly Value[]).map(comparable);
-  if (value instanceof Map) {
+  if (isMap(value)) {
     const entries = [...(value as ValueMap)].filter(([key]) => !ownWords.has(key));
-    // We leave out the empty fields of a proxy, which Go reads as zero.
+    // We leave out the empty fields of a proxy and of an unused definition, which Go reads as zero.
     return Object.fromEntries(
-      entries.map(([k, v]) => [k, /^(Service)?Proxy$/.test(k) ? withoutEmpty(comparable(v)) : comparable(v)]),
+      entries.map(([k, v]) => [k, /^((Service)?Proxy|Definition)$/.test(k) ? withoutEmpty(comparable(v)) : comparable(v)]),
     );
   }
   return value;

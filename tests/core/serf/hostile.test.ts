@@ -5,7 +5,7 @@
  */
 import { fc } from "../../support/property.ts";
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
-import { decode, Malformed, type Value } from "../../../core/codec/msgpack.ts";
+import { decode, Malformed, type Value, isMap } from "../../../core/codec/msgpack.ts";
 import { sourceOf } from "../../../core/codec/value-stream.ts";
 import { consulVersion, serfDefaults } from "../../../core/serf/config.ts";
 import { SerfMachine } from "../../../core/serf/serf.ts";
@@ -72,7 +72,7 @@ function sizeOf(value: Value): { readonly values: number; readonly bytes: number
   if (value instanceof Uint8Array) return { values: 1, bytes: value.length };
   const inner: Value[] = Array.isArray(value)
     ? [...(value as readonly Value[])]
-    : value instanceof Map
+    : isMap(value)
       ? [...(value as ReadonlyMap<string, Value>).values()]
       : [];
   let values = 1;

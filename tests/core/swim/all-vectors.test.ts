@@ -4,7 +4,7 @@
  * test contains the number of recordings of each kind, so that none can be skipped unnoticed.
  */
 import { Fields } from "../../../core/codec/fields.ts";
-import { decode, decodeFirst, encode, type Encodable, type Value } from "../../../core/codec/msgpack.ts";
+import { decode, decodeFirst, encode, type Encodable, type Value, type ValueMap, isMap } from "../../../core/codec/msgpack.ts";
 import { sourceOf, ValueReader } from "../../../core/codec/value-stream.ts";
 import { encodeResponse, readRequest, readResponse } from "../../../core/rpc/codec.ts";
 import { decodeSerf, decodeState, decodeTags, encodeSerf, encodeState, encodeTags } from "../../../core/serf/wire.ts";
@@ -101,7 +101,8 @@ function tags(meta: Bytes | undefined): void {
   const written = encodeTags(decodeTags(meta));
   // Go writes maps in any order, so the comparison ignores the order.
   assert.equal(written.length, meta.length);
-  assert.deepEqual(decode(written.subarray(1)), decode(meta.subarray(1)));
+  const entries = (bytes: Bytes) => new Map(decode(bytes.subarray(1)) as ValueMap);
+  assert.deepEqual(entries(written), entries(meta));
 }
 
 /** Checks a stream between members, and Serf's state in it. */
@@ -168,7 +169,7 @@ function raft(vector: Vector): void {
     from = end;
   }
   const body = parts.at(-1);
-  assert.ok(body instanceof Map);
+  assert.ok(isMap(body));
   assert.deepEqual([...body.keys()].sort(), Object.keys(vector.decoded["body"] as object).sort());
 }
 

@@ -1,4 +1,5 @@
 /** Servers that sign for clients, over real sockets. */
+import { isMap } from "../../../core/codec/msgpack.ts";
 import "reflect-metadata/lite";
 import { createRuntime } from "../../../adapters/node/runtime.ts";
 import { certificates } from "../../../adapters/shared/certificates.ts";
@@ -167,7 +168,7 @@ describe("auto_encrypt", () => {
       ),
     ]);
     const shown = JSON.stringify(answers, (_, value) =>
-      value instanceof Map ? [...value] : value instanceof Uint8Array ? Buffer.from(value).toString() : value,
+      isMap(value) ? [...value] : value instanceof Uint8Array ? Buffer.from(value).toString() : value,
     );
     assert.deepEqual([shown.split("BEGIN CERTIFICATE").length - 1, shown.includes("PRIVATE KEY")], [6, false]);
 
