@@ -4,8 +4,21 @@ import { builtin } from "./builtin.ts";
 
 const zlib = builtin<typeof import("node:zlib")>("node:zlib");
 
+/** Compressing so much takes less than a millisecond. More goes to another thread. */
+const inOneTurnBytesMax = 64 * 1024;
+/** JSON of the catalog becomes 8 % larger than at the default level, in a third of the time. */
+const level = 2;
+
 export const compression: Compression = {
   ...overStreams,
-  // The result is a part of zlib's buffer of 16 KiB. Without the copy, it would keep all of that.
-  gzipNow: (content) => new Uint8Array(zlib().gzipSync(content)),
+  // The result is a part of zlib's buffer. Without the copy, it would keep all of that.
+  gzipWhole(content) {
+    // Most of the time for a short reply would go into clearing tables that it cannot fill.
+    const windowBits = Math.min(15, Math.max(9, Math.ceil(Math.log2(content.length))));
+    const options = { level, windowBits, memLevel: windowBits - 7, chunkSize: 256 + (content.length >> 2) };
+    if (content.length <= inOneTurnBytesMax) return new Uint8Array(zlib().gzipSync(content, options));
+    return new Promise((resolve, reject) =>
+      zlib().gzip(content, options, (error, file) => (error === null ? resolve(new Uint8Array(file)) : reject(error))),
+    );
+  },
 };

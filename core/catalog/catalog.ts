@@ -147,6 +147,11 @@ export class Catalog {
     return this.#tables.changes.departures;
   }
 
+  /** How many lists were evaluated for readers of any permissions, since the last restore. */
+  get sharedEvaluations(): number {
+    return this.#tables.sharedRows.evaluations;
+  }
+
   /** How much history may be kept, and how much is. */
   get past(): {
     readonly retention: Retention;

@@ -3,7 +3,7 @@
  * unknown fields are ignored.
  */
 import type { Bytes } from "../types/bytes.ts";
-import { DecodedMap, isMap, Malformed, shortText, type Value, type ValueMap } from "./msgpack.ts";
+import { DecodedMap, isMap, Malformed, shortText, type TextOrValue, type Value, type ValueMap } from "./msgpack.ts";
 import { isUint64 } from "../types/ids.ts";
 
 const nothing: ValueMap = new Map();
@@ -43,8 +43,7 @@ export class Fields {
 
   /** "" when missing. */
   text(name: string): string {
-    const map = this.#map;
-    return textOrEmpty(map instanceof DecodedMap ? map.getText(name) : map.get(name), name);
+    return textOrEmpty(this.#textOrValue(name), name);
   }
 
   /** Undefined when missing or nil, which is not the same as empty. */
@@ -116,7 +115,7 @@ export class Fields {
   }
 
   texts(name: string): readonly string[] {
-    return this.list(name).map((item) => textOrEmpty(item, name));
+    return textsOf(this.#textOrValue(name), name);
   }
 
   /** Empty when missing. Use `has` or `value` to tell the difference. */
@@ -128,22 +127,42 @@ export class Fields {
   textMap(name: string): Record<string, string> {
     return textMapOf(this.value(name), name);
   }
+
+  #textOrValue(name: string): TextOrValue | undefined {
+    const map = this.#map;
+    return map instanceof DecodedMap ? map.getText(name) : map.get(name);
+  }
 }
 
 export function textMapOf(value: Value, name: string): Record<string, string> {
-  if (value === null) return {};
-  if (!isMap(value)) throw new Malformed(`${name} is not a map`);
-  const entries: [string, string][] = [];
-  const add = (item: Value | string, key: string): void => void entries.push([key, textOrEmpty(item, name)]);
-  if (value instanceof DecodedMap) value.forEachText(add);
-  else value.forEach(add);
   // fromEntries defines the properties, so that "__proto__" is a key like any other.
-  return Object.fromEntries(entries);
+  return Object.fromEntries(entriesOf(value, name, textOrEmpty));
 }
 
-function textOrEmpty(value: Value | string | undefined, name: string): string {
+/** Reads a map of text to lists of text. */
+export function textListsOf(value: Value, name: string): ReadonlyMap<string, string[]> {
+  return new Map(entriesOf(value, name, textsOf));
+}
+
+function entriesOf<Item>(value: Value, name: string, read: (item: TextOrValue, name: string) => Item): [string, Item][] {
+  if (value === null) return [];
+  if (!isMap(value)) throw new Malformed(`${name} is not a map`);
+  const entries: [string, Item][] = [];
+  const add = (item: TextOrValue, key: string): void => void entries.push([key, read(item, name)]);
+  if (value instanceof DecodedMap) value.forEachText(add);
+  else value.forEach(add);
+  return entries;
+}
+
+function textsOf(value: TextOrValue | undefined, name: string): string[] {
+  if (value === undefined || value === null) return [];
+  if (!Array.isArray(value)) throw new Malformed(`${name} is not a list`);
+  return value.map((item) => textOrEmpty(item, name));
+}
+
+function textOrEmpty(value: TextOrValue | undefined, name: string): string {
   if (typeof value === "string") return value;
-  return value === undefined || value === null ? "" : textOf(value, name);
+  return value === undefined || value === null ? "" : textOf(value as Value, name);
 }
 
 export function textOf(value: Value, name: string): string {

@@ -19,6 +19,7 @@ import type { Steps } from "../types/steps.ts";
  */
 export type Value = null | boolean | number | bigint | Bytes | readonly Value[] | ValueMap;
 export type ValueMap = ReadonlyMap<string, Value>;
+export type TextOrValue = Value | string | readonly string[];
 
 /** Use this instead of `instanceof Map`, because `decode` returns a {@link DecodedMap}. */
 export function isMap(value: unknown): value is ValueMap {
@@ -408,15 +409,22 @@ class Writer {
   }
 }
 
-/** The slots of an entry: start and length of the key, the value, and the length of a raw value. */
+/**
+ * The slots of an entry: the start and the length of its key, its value, and the value's form. The
+ * form of a raw value is its length. A value that is still in the input has its start in its slot.
+ */
 const entrySlots = 4;
-/** In the last slot, for a value that is not raw. A raw value has its start in place of itself. */
+/** The form of a value that is decoded already. */
 const notRaw = -1;
+/** The form of a list of raw values, such as tags. */
+const rawList = -2;
 
 /**
- * A map as `decode` returns it. Its keys and its raw values stay in the input until somebody asks
- * for them. Most maps are structs that become a record at once. A `Map`, a string for each key and
- * a view for each text would cost several times as much as that record.
+ * A map as `decode` returns it. Its keys, raw values and lists of those stay in the input until
+ * somebody asks for them.
+ *
+ * Most maps are structs that become a record at once. A `Map`, a string for each key and a view
+ * for each text would cost several times as much as that record.
  *
  * As in Go, the last of several equal keys counts.
  */
@@ -445,7 +453,8 @@ export class DecodedMap implements ValueMap {
   }
 
   has(key: string): boolean {
-    return this.get(key) !== undefined;
+    const at = this.#find(key);
+    return at === undefined ? this.#asMap().has(key) : at >= 0;
   }
 
   get(key: string): Value | undefined {
@@ -453,14 +462,14 @@ export class DecodedMap implements ValueMap {
     return at === undefined ? this.#asMap().get(key) : at < 0 ? undefined : this.#valueAt(at);
   }
 
-  /** Like `get`, but may return a raw value as text, which spares the view. */
-  getText(key: string): Value | string | undefined {
+  /** Like `get`, but may return raw values as text, which spares their views. */
+  getText(key: string): TextOrValue | undefined {
     const at = this.#find(key);
     return at === undefined ? this.#asMap().get(key) : at < 0 ? undefined : this.#textAt(at);
   }
 
   /** Visits all entries in the order of the input, with raw values as text. */
-  forEachText(visit: (value: Value | string, key: string) => void): void {
+  forEachText(visit: (value: TextOrValue, key: string) => void): void {
     for (let at = 0; at < this.slots.length; at += entrySlots) visit(this.#textAt(at), this.#keyAt(at));
   }
 
@@ -508,12 +517,14 @@ export class DecodedMap implements ValueMap {
   #valueAt(at: number): Value {
     const value = this.slots[at + 2] as Value;
     const length = this.slots[at + 3] as number;
+    if (length === rawList) return new Reader(this.input, value as number, Number.POSITIVE_INFINITY).value(0);
     return length === notRaw ? value : this.input.subarray(value as number, (value as number) + length);
   }
 
-  #textAt(at: number): Value | string {
+  #textAt(at: number): TextOrValue {
     const value = this.slots[at + 2] as Value;
     const length = this.slots[at + 3] as number;
+    if (length === rawList) return new Reader(this.input, value as number, 0).texts();
     return length === notRaw ? value : textIn(this.input, value as number, length);
   }
 
@@ -605,11 +616,46 @@ class Reader {
       if (keyLength === notRaw) throw new Malformed("map key is no string");
       slots[at] = this.#take(keyLength);
       slots[at + 1] = keyLength;
+      const start = this.at;
       const rawLength = this.#rawLength();
-      slots[at + 2] = rawLength === notRaw ? this.value(depth + 1) : this.#take(rawLength);
-      slots[at + 3] = rawLength;
+      const isRawList = rawLength === notRaw && depth + 1 < depthMax && this.#skipRawList();
+      slots[at + 2] = isRawList ? start : rawLength === notRaw ? this.value(depth + 1) : this.#take(rawLength);
+      slots[at + 3] = isRawList ? rawList : rawLength;
     }
     return new DecodedMap(this.#bytes, slots);
+  }
+
+  /** Reads a list that `#skipRawList` has accepted. */
+  texts(): string[] {
+    const texts: string[] = [];
+    for (let left = this.#listLength(); left > 0; left--) {
+      const length = this.#rawLength();
+      texts.push(textIn(this.#bytes, this.#take(length), length));
+    }
+    return texts;
+  }
+
+  /** Skips the next value and returns true if it is a list of raw values, and not empty. */
+  #skipRawList(): boolean {
+    const start = this.at;
+    const count = this.#listLength();
+    for (let left = count; left > 0; left--) {
+      const length = this.#rawLength();
+      if (length === notRaw) break;
+      this.#take(length);
+      if (left > 1) continue;
+      this.#expect(count);
+      return true;
+    }
+    this.at = start;
+    return false;
+  }
+
+  /** Returns 0 if the next value is no list. */
+  #listLength(): number {
+    const code = this.#bytes[this.#take(1)] as number;
+    if (code >= 0x90 && code < 0xa0) return code & 15;
+    return code === 0xdc ? this.#unsigned(2) : code === 0xdd ? this.#unsigned(4) : 0;
   }
 
   /** Reads the head of the next value if that is raw, str or bin. */

@@ -4,8 +4,8 @@ import { catalogCheckType } from "../definitions/check-kind.ts";
 import type { CommandResult, DeregisterCommand, RegisterCommand } from "../catalog/model/commands.ts";
 import type { ItemOf, Selection } from "../catalog/model/queries.ts";
 import type { CheckFields, LeaderTime, ServiceRecord } from "../catalog/model/records.ts";
-import { Fields } from "../codec/fields.ts";
-import { type Encodable, encodeList } from "../codec/msgpack.ts";
+import { type Fields, textListsOf } from "../codec/fields.ts";
+import { type Encodable, encodeList, type Value } from "../codec/msgpack.ts";
 import { compareAsUtf8 } from "../types/bytes.ts";
 import { type Call, done, type HandlerContext, type NamedHandler, readCall, write, writeCall } from "./dispatch/method.ts";
 import { filteredList, listAnswers, type ReadMethod, readHandler, readHandlers } from "./dispatch/read-method.ts";
@@ -140,12 +140,12 @@ export const services: ReadMethod<"services"> = {
   encode: (query, datacenter) => encodeSelection(query, datacenter),
   decode: (fields, datacenter) => ({ kind: "services", ...decodeNodeMeta(fields, datacenter), ...decodeFilter(fields) }),
   encodeAnswer: (found) => ({ Services: new Map(found.map(({ service, tags }) => [service, tags])) }),
-  decodeAnswer: (fields) => byName(decodeServiceTags(fields.fields("Services"))),
+  decodeAnswer: (fields) => byName(decodeServiceTags(fields.value("Services"))),
   list: {
     field: "Services",
     isMap: true,
     encodeItem: ({ service, tags }) => [service, tags],
-    decodeItem: (entry) => decodeServiceTags(new Fields(entry))[0] as ItemOf<"services">,
+    decodeItem: (entry) => decodeServiceTags(entry)[0] as ItemOf<"services">,
     // Go's maps have no order.
     arrange: () => byName,
   },
@@ -167,8 +167,8 @@ function decodeNodeMeta(fields: Fields, datacenter: string): Pick<Selection, "no
   return nodeMeta === undefined ? {} : { nodeMeta };
 }
 
-function decodeServiceTags(tagsOf: Fields): readonly ItemOf<"services">[] {
-  return [...tagsOf.names()].map((service) => ({ service, tags: [...tagsOf.texts(service)].sort(compareAsUtf8) }));
+function decodeServiceTags(tagsOf: Value): readonly ItemOf<"services">[] {
+  return Array.from(textListsOf(tagsOf, "Services"), ([service, tags]) => ({ service, tags: tags.sort(compareAsUtf8) }));
 }
 
 function byName(found: readonly ItemOf<"services">[]): readonly ItemOf<"services">[] {

@@ -8,6 +8,7 @@ import { type Bytes, compareBytes, toBase64, utf8 } from "../types/bytes.ts";
 import { wellFormed } from "./text.ts";
 
 const needsEscape = /["\\<>&\u0000-\u001f\u2028\u2029\ud800-\udfff]/;
+const hasEscapes = /[\\<>&\u2028\u2029]/;
 const escapes = /["\\<>&\u0000-\u001f\u2028\u2029]/g;
 
 /** A JSON string with its quotes. */
@@ -163,7 +164,9 @@ export function* listParts<Item>(
 }
 
 export function jsonStrings(items: readonly string[]): string {
-  return jsonArray(items, jsonString);
+  // The engine writes a list as one flat string, and like Go as long as nothing needs an escape.
+  const json = JSON.stringify(items);
+  return hasEscapes.test(json) ? jsonArray(items, jsonString) : json;
 }
 
 /** A map of strings, keys sorted by bytes. */

@@ -7,10 +7,11 @@ import type { Bytes } from "../types/bytes.ts";
 export interface Compression {
   gzip(content: AsyncIterable<Bytes>): AsyncGenerator<Bytes>;
   /**
-   * Compresses short content in this turn, which spares the cost of a stream. Absent where the
-   * platform has only streams.
+   * Compresses the body of a reply, quickly rather than tightly, and without the cost of a stream.
+   * Returns a promise if that would take longer than a turn. Absent where the platform has only
+   * streams.
    */
-  gzipNow?(content: Bytes): Bytes;
+  gzipWhole?(content: Bytes): Bytes | Promise<Bytes>;
   /**
    * Throws the platform's error when the content is not a gzip file, ends early, or has a wrong
    * checksum.

@@ -7,9 +7,6 @@ import type { Compression } from "../../core/ports/compression.ts";
 import { type Bytes, concat } from "../../core/types/bytes.ts";
 import type { HttpReply } from "./route.ts";
 
-/** Compressing so much takes about a millisecond. */
-const inOneTurnBytesMax = 64 * 1024;
-
 /** A body that many replies share. */
 export interface SharedBody {
   readonly body: Bytes;
@@ -53,7 +50,7 @@ export function compressed(
 
 /** The result is a promise if the body is long, or if the runtime has only streams. */
 function gzip(body: Bytes, compression: Compression | undefined): Bytes | Promise<Bytes> {
-  return (body.length <= inOneTurnBytesMax ? compression?.gzipNow?.(body) : undefined) ?? gzipAsStream(body);
+  return compression?.gzipWhole?.(body) ?? gzipAsStream(body);
 }
 
 async function gzipAsStream(body: Bytes): Promise<Bytes> {

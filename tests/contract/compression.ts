@@ -21,10 +21,10 @@ export function compressionContract(name: string, compression: Compression): voi
       assert.equal(gunzipSync(await whole(compression.gzip(pieces(new Uint8Array(0), 1)))).length, 0);
     });
 
-    if (compression.gzipNow !== undefined)
-      it("in one turn makes a gzip file that holds no other memory", () => {
-        for (const length of [0, 4, content.length]) {
-          const file = compression.gzipNow!(content.subarray(0, length));
+    if (compression.gzipWhole !== undefined)
+      it("of a whole body of any size makes a gzip file that holds no other memory", async () => {
+        for (const length of [0, 4, 513, 5000, 65_536, 65_537, content.length]) {
+          const file = await compression.gzipWhole!(content.subarray(0, length));
           assert.deepEqual(new Uint8Array(gunzipSync(file)), content.subarray(0, length));
           assert.equal(file.buffer.byteLength, file.length);
         }

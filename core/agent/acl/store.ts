@@ -7,7 +7,8 @@
  *
  * Invariants
  * - An answer is delivered only if the caller's permissions are the same after it was made.
- * - Readers share an answer only if they see all of it, or have the same permissions.
+ * - Readers share an answer only if they see all of it, or have the same permissions. Others
+ *   share the rows before their filters, and a rendering if their filtered answers are equal.
  * - A command takes effect only on rows with the names that it was allowed for.
  * - A denial is never shared, because it names the token.
  *
@@ -17,6 +18,7 @@
  *   writes.ts                   the checks of commands
  *   gets.ts                     hidden rows in transactions
  *   last-removal.ts             the index of a filtered answer
+ *   shared-renderings.ts        one rendering for equal filtered answers
  *   acl.ts                      the agent's own tokens
  */
 import type { Caller } from "../../acl/acl.ts";
@@ -44,6 +46,7 @@ import { onlyForServers } from "./commands.ts";
 import { directed, tokenForRemote } from "../../api/remote-datacenter.ts";
 import { mayAsk, seesAll, type RequiredPermissions, requiredPermissions } from "./queries.ts";
 import { attemptsMax, type Resolver, permissionsKeepChanging, secretOrAnonymous } from "./resolver.ts";
+import { SharedRenderings } from "./shared-renderings.ts";
 import { Views, type ViewsOptions } from "./view.ts";
 import { AclWrites, type AclWritesOptions } from "./writes.ts";
 import { BoundedMap } from "../../types/bounded-map.ts";
@@ -76,6 +79,7 @@ export class AclStore implements StoreApi {
   readonly #resolver: Resolver;
   readonly #views: Views;
   readonly #authorizedReads = new AuthorizedReads();
+  readonly #renderings = new SharedRenderings();
   readonly #writes: AclWrites;
 
   constructor(options: AclStoreOptions) {
@@ -118,7 +122,7 @@ export class AclStore implements StoreApi {
       if (denied !== undefined)
         return Promise.resolve({ meta: denied.meta, rendered: request.render(denied.answer, denied.meta) });
       const key = this.#authorizedReads.add(this.#views.of(caller), request.key, view === undefined);
-      const asked = view === undefined ? request : { ...request, key, view };
+      const asked = view === undefined ? request : { ...this.#renderings.around(request), key, view };
       if (blocking === undefined || blocking.minIndex <= 0) return this.#store.readShared(asked, blocking);
       return isFirst ? this.#wait(caller, asked, blocking) : this.#store.readShared(asked, { ...blocking, minIndex: 0 });
     });

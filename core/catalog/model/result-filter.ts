@@ -70,9 +70,9 @@ export class ResultFilter {
     return this.#shows("node", node.node) && this.#count(node.modifyIndex);
   }
 
-  /** Does not ask about the node. */
-  service(service: ServiceRecord): boolean {
-    return this.#shows("service", service.service) && this.#count(service.modifyIndex);
+  /** Does not ask about the node. One call may stand for several `instances` of a name. */
+  service({ service, modifyIndex }: Pick<ServiceRecord, "service" | "modifyIndex">, instances = 1): boolean {
+    return this.#shows("service", service) && this.#count(modifyIndex, instances);
   }
 
   /** The checks of an instance are shown with it. */
@@ -182,8 +182,8 @@ export class ResultFilter {
     return isShown;
   }
 
-  #count(modifyIndex: number): true {
-    this.#rows++;
+  #count(modifyIndex: number, rows = 1): true {
+    this.#rows += rows;
     if (modifyIndex > this.#latest) this.#latest = modifyIndex;
     return true;
   }

@@ -1,12 +1,13 @@
 /** Reads of nodes, of services by node or name, and of checks. */
 import { filterBudget } from "../../types/budget.ts";
 import { compareAsUtf8 } from "../../types/bytes.ts";
-import { filtered, rowsBetweenPauses, sorted, type Steps } from "../../types/steps.ts";
+import { filtered, rowsBetweenPauses, sorted, type Steps, visitAll } from "../../types/steps.ts";
 import { checkFields, instanceFields, nodeFields, serviceFields } from "../filter/filter-fields.ts";
 import { type Answers, atLeastOne, type QueryOf, type Selecting, type Topic } from "../model/queries.ts";
-import type { CheckRecord, NodeRecord } from "../model/records.ts";
+import type { CheckRecord, NodeRecord, ServiceRecord } from "../model/records.ts";
 import { hasMeta, select, type Selectable } from "./select.ts";
 import { compileFilter } from "../filter/filter.ts";
+import type { ServiceName, ServiceSummary } from "../tables/service-names.ts";
 import { foldedKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { idPrefixKey } from "../model/uuid.ts";
@@ -47,40 +48,70 @@ export function services(
 ): Selecting<Answers["services"]> {
   const isWhole = (query.filter ?? "") === "" && !isFiltered(query.nodeMeta);
   const wakes = isWhole ? servicesOnly : nodesAndServices;
-  return { index: atLeastOne(tables.maxIndex(...wakes)), answer: tagsByService(tables, query, resultFilter), wakes, stales: [] };
+  const answer = isWhole ? allServices(tables, resultFilter) : selectedServices(tables, query, resultFilter);
+  return { index: atLeastOne(tables.maxIndex(...wakes)), answer, wakes, stales: [] };
 }
 
-function* tagsByService(
+function* allServices(tables: Tables, resultFilter?: ResultFilter): Steps<Answers["services"]> {
+  const names = yield* tables.sharedRows.of("services", tables.maxIndex(topics.services), () => summarizedNames(tables));
+  const answer: Answers["services"][number][] = [];
+  yield* visitAll(names, ({ service, instances, summary }) => {
+    const { item, modifyIndex } = summary as ServiceSummary;
+    if (resultFilter?.service({ service, modifyIndex }, instances) !== false) answer.push(item);
+  });
+  return answer;
+}
+
+/** Reads only the instances of those names that have changed since the last reader. */
+function* summarizedNames(tables: Tables): Steps<readonly ServiceName[]> {
+  const names = tables.serviceNames.rows();
+  for (const name of names) {
+    if (name.summary !== undefined) continue;
+    // The index ignores case, so this finds the instances of all spellings.
+    for (const summary of yield* summaries(tables.services.by("name", foldedKey(name.service))))
+      (tables.serviceNames.get(summary.item.service) as ServiceName).summary = summary;
+    yield;
+  }
+  return names;
+}
+
+function* selectedServices(
   tables: Tables,
-  { filter = "", nodeMeta: wanted = {} }: QueryOf<"services">,
+  { filter = "", nodeMeta = {} }: QueryOf<"services">,
   resultFilter?: ResultFilter,
 ): Steps<Answers["services"]> {
   const matches = compileFilter(filter, instanceFields, filterBudget(tables.isFrozen));
-  const tagsOf = new Map<string, Set<string>>();
-  const pairs = Object.entries(wanted);
-  const narrowed = matches !== undefined || isFiltered(wanted);
+  const pairs = Object.entries(nodeMeta);
+  const selected: ServiceRecord[] = [];
   let seen = 0;
   for (const service of tables.services.rows()) {
     if (matches !== undefined || ++seen % rowsBetweenPauses === 0) yield;
     if (resultFilter?.service(service) === false) continue;
-    if (narrowed) {
+    if (matches !== undefined || pairs.length > 0) {
       const node = tables.nodes.get(foldedKey(service.node));
       if (node === undefined || resultFilter?.node(node) === false) continue;
       if (!hasMeta(node, pairs) || matches?.({ node, service }) === false) continue;
     }
-    let tags = tagsOf.get(service.service);
-    if (tags === undefined) {
-      tags = new Set();
-      tagsOf.set(service.service, tags);
-    }
-    for (const tag of service.tags) tags.add(tag);
+    selected.push(service);
   }
-  const answer: Answers["services"][number][] = [];
-  for (const [service, tags] of yield* sorted([...tagsOf], ([left], [right]) => compareAsUtf8(left, right))) {
-    if (answer.length % rowsBetweenPauses === rowsBetweenPauses - 1) yield;
-    answer.push({ service, tags: [...tags].sort(compareAsUtf8) });
+  const items = (yield* summaries(selected)).map(({ item }) => item);
+  return yield* sorted(items, (left, right) => compareAsUtf8(left.service, right.service));
+}
+
+function* summaries(instances: readonly ServiceRecord[]): Steps<readonly ServiceSummary[]> {
+  const byName = new Map<string, { readonly tags: Set<string>; modifyIndex: number }>();
+  yield* visitAll(instances, ({ service, tags, modifyIndex }) => {
+    const seen = byName.get(service) ?? { tags: new Set(), modifyIndex };
+    byName.set(service, seen);
+    seen.modifyIndex = Math.max(seen.modifyIndex, modifyIndex);
+    for (const tag of tags) seen.tags.add(tag);
+  });
+  const all: ServiceSummary[] = [];
+  for (const [service, { tags, modifyIndex }] of byName) {
+    const item = { service, tags: yield* sorted([...tags], compareAsUtf8) };
+    if (all.push({ item, modifyIndex }) % rowsBetweenPauses === 0) yield;
   }
-  return answer;
+  return all;
 }
 
 /** The node with this name or, if there is none, the only one whose ID begins like this. */

@@ -1,6 +1,6 @@
 /** Reads of the instances of a service, with or without the checks that apply to them. */
 import type { LogIndex } from "../../types/ids.ts";
-import { rowsBetweenPauses, type Steps } from "../../types/steps.ts";
+import { type Steps, visitAll } from "../../types/steps.ts";
 import { shortRowsMax } from "../../types/work-limits.ts";
 import { nearTopics } from "./catalog.ts";
 import { checkedInstanceFields, instanceFields } from "../filter/filter-fields.ts";
@@ -123,12 +123,7 @@ function* instancesOf(
   query: QueryOf<"serviceInstances">,
   resultFilter?: ResultFilter,
 ): Steps<readonly ServiceInstance[]> {
-  const instances: ServiceInstance[] = [];
-  for (const [at, service] of tagged(tables, rows, query, resultFilter).entries()) {
-    if (at % rowsBetweenPauses === rowsBetweenPauses - 1) yield;
-    const instance = withNode(tables, service);
-    if (instance !== undefined) instances.push(instance);
-  }
+  const instances = yield* tagged(tables, rows, query, resultFilter, (instance) => instance);
   return yield* select(tables, instances, query, { fields: instanceFields, nodeOf, isShown }, resultFilter);
 }
 
@@ -140,12 +135,7 @@ function* checkedInstancesOf(
 ): Steps<readonly CheckedInstance[]> {
   // An invalid filter is refused even without rows.
   if (rows.length === 0 && !query.filter) return [];
-  const instances: CheckedInstance[] = [];
-  for (const [at, service] of tagged(tables, rows, query, resultFilter).entries()) {
-    if (at % rowsBetweenPauses === rowsBetweenPauses - 1) yield;
-    const instance = withNode(tables, service);
-    if (instance !== undefined) instances.push(withChecks(tables, instance));
-  }
+  const instances = yield* tagged(tables, rows, query, resultFilter, (instance) => withChecks(tables, instance));
   const selected = yield* select(tables, instances, query, { fields: checkedInstanceFields, nodeOf, isShown }, resultFilter);
   if (query.withoutCritical) return selected.filter(({ checks }) => checks.every(({ status }) => status !== "critical"));
   return query.passingOnly ? passingInstances(selected) : selected;
@@ -231,20 +221,30 @@ function namesOf(rows: readonly ServiceRecord[]): string[] {
   return [...names.values()];
 }
 
-/** Leaves hidden rows for `select` to drop. Whether it drops any must not depend on their tags. */
-function tagged(
+/**
+ * Makes instances of the rows that have the query's tags. Leaves hidden ones for `select` to drop.
+ * Whether it drops any must not depend on their tags.
+ */
+function* tagged<Instance extends ServiceInstance>(
   tables: Tables,
   rows: readonly ServiceRecord[],
-  query: ServiceSelection,
-  resultFilter?: ResultFilter,
-): readonly ServiceRecord[] {
-  const { tags } = query;
-  if (tags === undefined || tags.length === 0) return rows;
-  return rows.filter((row) => {
-    if (hasTags(row.tags, tags)) return true;
-    const instance = resultFilter && withNode(tables, row);
-    return instance !== undefined && resultFilter?.instance(instance) === false;
-  });
+  { kind, service: name, through, tags = [] }: QueryOf<"serviceInstances" | "checkedInstances">,
+  resultFilter: ResultFilter | undefined,
+  complete: (instance: ServiceInstance) => Instance,
+): Steps<readonly Instance[]> {
+  function* joined(services: readonly ServiceRecord[]): Steps<readonly Instance[]> {
+    const instances: Instance[] = [];
+    yield* visitAll(services, (service) => {
+      const instance = withNode(tables, service);
+      if (instance !== undefined) instances.push(complete(instance));
+    });
+    return instances;
+  }
+  if (resultFilter === undefined) return yield* joined(rows.filter((row) => hasTags(row.tags, tags)));
+  // The proxies and gateways of a service have no single index, and a missing service has none.
+  const index = through === undefined ? tables.indexOf(topics.service(name)) : undefined;
+  const all = yield* index === undefined ? joined(rows) : tables.sharedRows.of(`${kind} ${name}`, index, () => joined(rows));
+  return all.filter(({ node, service }) => hasTags(service.tags, tags) || !resultFilter.instance({ node, service }));
 }
 
 function withNode(tables: Tables, service: ServiceRecord): ServiceInstance | undefined {

@@ -14,16 +14,26 @@ import type { Journal } from "./journal.ts";
  */
 export type KeyOf<Row> = (row: Row) => string | readonly string[] | undefined;
 
+/** Called for each row that is put or deleted, also by a rollback. */
+type OnChange<Row> = (before: Row | undefined, after: Row | undefined) => void;
+
 export class Table<Row, Index extends string = never> {
   readonly #journal: Journal;
   readonly #keyOf: (row: Row) => string;
   readonly #indexes: readonly { readonly name: Index; readonly keyOf: KeyOf<Row>; rows: OrderedMap<Row> }[];
+  readonly #onChange: OnChange<Row> | undefined;
   #rows = new OrderedMap<Row>();
   /** The latest lookup. A command's preconditions, checks and write ask for the same row. */
   #latestKey: string | undefined;
   #latestRow: Row | undefined;
 
-  constructor(journal: Journal, keyOf: (row: Row) => string, indexes: Readonly<Record<Index, KeyOf<Row>>>) {
+  constructor(
+    journal: Journal,
+    keyOf: (row: Row) => string,
+    indexes: Readonly<Record<Index, KeyOf<Row>>>,
+    onChange?: OnChange<Row>,
+  ) {
+    this.#onChange = onChange;
     this.#journal = journal;
     this.#keyOf = keyOf;
     this.#indexes = (Object.entries(indexes) as [Index, KeyOf<Row>][]).map(([name, indexKeyOf]) => ({
@@ -127,6 +137,7 @@ export class Table<Row, Index extends string = never> {
   #change(key: string, before: Row | undefined, after: Row | undefined): void {
     this.#latestKey = key;
     this.#latestRow = after;
+    this.#onChange?.(before, after);
     if (after === undefined) this.#rows.delete(key);
     else this.#rows.set(key, after);
     for (const { keyOf, rows } of this.#indexes) {

@@ -19,6 +19,8 @@ import type { CoordinateEntry, Topic } from "../model/queries.ts";
 import type { CaRecord } from "../model/ca-records.ts";
 import type { AutopilotRecord, CheckRecord, LeaderTime, NodeRecord, ServiceRecord, SessionRecord } from "../model/records.ts";
 import { configEntryTable, intentionTable, preparedQueryTable } from "./connect-tables.ts";
+import { ServiceNames } from "./service-names.ts";
+import { SharedRows } from "./shared-rows.ts";
 import { foldedKey, Table } from "./table.ts";
 import { idKey } from "../model/uuid.ts";
 import { type DeletedKeys, topics, type Watches } from "./watch.ts";
@@ -35,6 +37,7 @@ export class Tables {
     id: (node) => (node.id === "" ? undefined : idKey(node.id)),
     address: (node) => node.address,
   });
+  readonly serviceNames: ServiceNames = new ServiceNames();
   readonly services: Table<ServiceRecord, "name" | "connect" | "address"> = new Table(
     this.journal,
     (service) => foldedKey(service.node, service.id),
@@ -46,6 +49,7 @@ export class Tables {
       },
       address: (service) => (service.address === "" ? undefined : service.address),
     },
+    (before, after) => this.serviceNames.update(before, after),
   );
   readonly checks: Table<CheckRecord, "service" | "status" | "instance"> = new Table(
     this.journal,
@@ -97,6 +101,7 @@ export class Tables {
   #kvIndex: LogIndex = 0;
   readonly #watches: Watches;
   #isFrozen = false;
+  #sharedRows = new SharedRows();
 
   constructor(watches: Watches) {
     this.#watches = watches;
@@ -201,6 +206,7 @@ export class Tables {
     const copy = new Tables(this.#watches);
     copy.nodes.copy(this.nodes);
     copy.services.copy(this.services);
+    copy.serviceNames.copy(this.serviceNames);
     copy.checks.copy(this.checks);
     copy.coordinates.copy(this.coordinates);
     copy.preparedQueries.copy(this.preparedQueries);
@@ -209,8 +215,14 @@ export class Tables {
     copyAclTables(this.acl, copy.acl);
     copy.#indexes = this.#indexes.clone();
     copy.#kvIndex = this.#kvIndex;
+    copy.#sharedRows = this.#sharedRows;
     copy.#isFrozen = true;
     return copy;
+  }
+
+  /** The same for these tables and all their frozen copies. */
+  get sharedRows(): SharedRows {
+    return this.#sharedRows;
   }
 
   /** True for a copy that {@link frozen} made. */

@@ -79,6 +79,21 @@ function answers(catalog: Catalog): unknown[] {
   return queries.map((query) => catalog.evaluate(query));
 }
 
+describe("the list of services", () => {
+  it("is after each command what a scan of all instances finds", () => {
+    fc.assert(
+      fc.property(history, (commands) => {
+        const catalog = new Catalog();
+        for (const command of commands) {
+          catalog.apply(catalog.lastIndex + 1, command);
+          const scanned = catalog.evaluate({ kind: "services", filter: 'ServiceName != ""' }).answer;
+          assert.deepEqual(catalog.evaluate({ kind: "services" }).answer, scanned);
+        }
+      }),
+    );
+  });
+});
+
 describe("the catalog, whatever was applied", () => {
   it("comes to the same state on every server, and again from a snapshot and the rest of the log", () => {
     fc.assert(

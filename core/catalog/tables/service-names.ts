@@ -1,0 +1,57 @@
+/**
+ * The names of all services, as they are spelled, each with the number of its instances. The list
+ * of services is read from here, so its cost depends on the services that have changed, and not on
+ * the number of instances in the catalog.
+ */
+import { OrderedMap } from "../../structures/ordered-map.ts";
+import type { LogIndex } from "../../types/ids.ts";
+import type { ItemOf } from "../model/queries.ts";
+import type { ServiceRecord } from "../model/records.ts";
+
+export interface ServiceSummary {
+  /** The name with the sorted union of the instances' tags. */
+  readonly item: ItemOf<"services">;
+  /** The highest ModifyIndex of the instances. */
+  readonly modifyIndex: LogIndex;
+}
+
+/**
+ * Each change of an instance replaces the row of its name. So all copies of the tables that hold a
+ * row have the same instances under that name, and can share its summary.
+ */
+export interface ServiceName {
+  readonly service: string;
+  readonly instances: number;
+  /** The first reader fills this in, so that a write does no work for it. */
+  summary: ServiceSummary | undefined;
+}
+
+export class ServiceNames {
+  #rows = new OrderedMap<ServiceName>();
+
+  get(service: string): ServiceName | undefined {
+    return this.#rows.get(service);
+  }
+
+  /** Sorted by name. */
+  rows(): readonly ServiceName[] {
+    return this.#rows.valuesOf("");
+  }
+
+  /** Follows a change in the table of services. */
+  update(before: ServiceRecord | undefined, after: ServiceRecord | undefined): void {
+    if (after !== undefined) this.#add(after.service, 1);
+    if (before !== undefined) this.#add(before.service, -1);
+  }
+
+  /** Takes over the rows that another such table has now. O(1). */
+  copy(other: ServiceNames): void {
+    this.#rows = other.#rows.clone();
+  }
+
+  #add(service: string, change: 1 | -1): void {
+    const instances = (this.#rows.get(service)?.instances ?? 0) + change;
+    if (instances === 0) this.#rows.delete(service);
+    else this.#rows.set(service, { service, instances, summary: undefined });
+  }
+}

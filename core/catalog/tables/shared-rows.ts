@@ -1,0 +1,26 @@
+/**
+ * The rows of recent lists, before any reader's permissions were applied. One change wakes the
+ * watchers of all tokens. The first of them evaluates the list, and the others only filter it.
+ */
+import { BoundedMap } from "../../types/bounded-map.ts";
+import type { LogIndex } from "../../types/ids.ts";
+import type { Steps } from "../../types/steps.ts";
+
+/** The watchers of a list are answered one after the other, so few lists are needed at a time. */
+const listsMax = 16;
+
+export class SharedRows {
+  /** How many lists were evaluated. */
+  evaluations = 0;
+  readonly #lists = new BoundedMap<string, { readonly index: LogIndex; readonly rows: readonly unknown[] }>(listsMax);
+
+  /** `index` must change whenever the rows of `key` do. `evaluate` must not depend on a reader. */
+  *of<Row>(key: string, index: LogIndex, evaluate: () => Steps<readonly Row[]>): Steps<readonly Row[]> {
+    const known = this.#lists.get(key);
+    if (known?.index === index) return known.rows as readonly Row[];
+    this.evaluations++;
+    const rows = yield* evaluate();
+    this.#lists.set(key, { index, rows });
+    return rows;
+  }
+}
