@@ -102,5 +102,8 @@ export function messageOf(error: unknown): string {
   return error.message === "" && error.cause instanceof Error ? error.cause.message : error.message;
 }
 
+/** Consul's text when a client agent has no server to ask. */
+export const noKnownServers = "No known Consul servers";
+
 /** Consul's text for the code `leadership-lost`. */
 export const leadershipLost = "leadership lost while committing log";

@@ -17,7 +17,7 @@ import { between } from "../../ports/random.ts";
 import type { RpcClient } from "../../rpc/client.ts";
 import { type ReadBody, readWhole } from "../../rpc/codec.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError, messageOf, rejected } from "../../types/errors.ts";
+import { AgentError, messageOf, noKnownServers, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { ServerList } from "./server-list.ts";
 
@@ -193,5 +193,5 @@ function loggedError(method: string, { message }: AgentError): string {
 }
 
 export function noServers(): AgentError {
-  return rejected("No known Consul servers");
+  return rejected(noKnownServers);
 }

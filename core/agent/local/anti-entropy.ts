@@ -23,12 +23,13 @@ import type { StoreApi } from "../../api/store.ts";
 import { maintenanceIdOf } from "../../catalog/model/check-ids.ts";
 import type { Command } from "../../catalog/model/commands.ts";
 import type { CheckRecord, Locality, NodeRecord, ServiceFields, ServiceRecord } from "../../catalog/model/records.ts";
+import { sizeOf } from "../../catalog/model/size.ts";
 import type { StringMap } from "../../types/json.ts";
 import { type LocalCheck, type LocalService, tokenOf } from "../../api/local.ts";
 import { runNext } from "../../ports/clock.ts";
 import type { Clock, Logger, Random, Timer } from "../../ports/mod.ts";
 import { between } from "../../ports/random.ts";
-import { AgentError, messageOf, rejected } from "../../types/errors.ts";
+import { AgentError, failedWith, messageOf, noKnownServers, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { sameData } from "../../types/same.ts";
 import type { LocalState } from "./local.ts";
@@ -41,6 +42,8 @@ const retryInterval: Millis = 15_000;
  */
 const newsStagger: Millis = 3000;
 const nodesWithoutScaling = 128;
+/** The checks of one command: about 70 with short outputs. Far below the limit of a Raft entry. */
+const batchBytesMax = 32 * 1024;
 /** Servers answer so if a token without node:write removes something that is gone already. */
 const alreadyGone = /Unknown (service|check)/;
 
@@ -244,7 +247,7 @@ export class AntiEntropy {
    * Then throws the first refusal.
    */
   async #push(): Promise<void> {
-    const { services, checks, outOfSyncServices, outOfSyncChecks, removedServices, removedChecks } = this.#state;
+    const { services, outOfSyncServices, outOfSyncChecks, removedServices, removedChecks } = this.#state;
     // If another agent holds this name, the servers refuse the node, and its services must stay.
     if (this.#isNodeOfOther) await this.#pushNode();
     let refusal: AgentError | undefined;
@@ -252,7 +255,7 @@ export class AntiEntropy {
       try {
         await act();
       } catch (error) {
-        if (!(error instanceof AgentError) || error.code !== "rejected") throw error;
+        if (!isRefusal(error)) throw error;
         refusal ??= error;
       }
     };
@@ -270,9 +273,9 @@ export class AntiEntropy {
       const entry = services.get(id);
       if (entry?.inSync === false) await attempt(() => this.#pushService(id, entry));
     }
-    for (const id of [...outOfSyncChecks]) {
-      const entry = checks.get(id);
-      if (entry?.inSync === false && !this.#goesWithService(entry)) await attempt(() => this.#pushCheck(id, entry));
+    for (const ids of this.#batchesOf([...outOfSyncChecks])) {
+      if (ids.length > 1) await this.#pushTogether(ids);
+      for (const id of ids) for (const entry of this.#owed([id])) await attempt(() => this.#pushCheck(id, entry));
     }
     if (refusal !== undefined) throw refusal;
     await this.#pushNode();
@@ -319,11 +322,51 @@ export class AntiEntropy {
   }
 
   /**
-   * True if the check's service was registered after the services were sent. The catalog does not
-   * know the service yet, and would refuse the check alone.
+   * Returns those of the checks that can be sent now. A service may have been registered after the
+   * services were sent. The catalog does not know it yet, and would refuse its check alone.
    */
-  #goesWithService({ check }: LocalCheck): boolean {
-    return this.#state.services.get(check.serviceId)?.inSync === false;
+  #owed(ids: readonly string[]): readonly LocalCheck[] {
+    const { services, checks } = this.#state;
+    return ids
+      .flatMap((id) => checks.get(id) ?? [])
+      .filter(({ inSync, check }) => !inSync && services.get(check.serviceId)?.inSync !== false);
+  }
+
+  /** Splits checks into lists of IDs that have the same token, and fit into one command. */
+  #batchesOf(ids: readonly string[]): readonly (readonly string[])[] {
+    const batches: string[][] = [];
+    const open = new Map<string, { readonly ids: string[]; bytes: number }>();
+    for (const entry of this.#owed(ids)) {
+      const [token, bytes] = [this.#tokenOf(entry), sizeOf(entry.check)];
+      let batch = open.get(token);
+      if (batch === undefined || batch.bytes + bytes > batchBytesMax) {
+        batch = { ids: [], bytes: 0 };
+        open.set(token, batch);
+        batches.push(batch.ids);
+      }
+      batch.ids.push(entry.check.checkId);
+      batch.bytes += bytes;
+    }
+    return batches;
+  }
+
+  /** A command that fails changes nothing. Its checks stay out of sync, to be sent one by one. */
+  async #pushTogether(ids: readonly string[]): Promise<void> {
+    const owed = this.#owed(ids);
+    const token = this.#tokenOf(owed[0]);
+    const entries = owed.filter((entry) => this.#tokenOf(entry) === token);
+    if (entries.length < 2) return;
+    try {
+      if ((await this.#register(undefined, entries, token)) !== undefined) return;
+    } catch (error) {
+      if (isRefusal(error)) return;
+      throw error;
+    }
+    for (const entry of entries) {
+      const { checkId } = entry.check;
+      if (this.#state.checks.get(checkId) === entry) this.#state.markCheck(checkId, true);
+      this.#options.logger.log("info", "Synced check", { check: checkId });
+    }
   }
 
   /** Syncs a service in one command with its out-of-sync checks that have the same token. */
@@ -425,6 +468,11 @@ export class AntiEntropy {
       throw error;
     }
   }
+}
+
+/** True if the catalog has refused one command. Without a server, all others would fail too. */
+function isRefusal(error: unknown): error is AgentError {
+  return failedWith(error, "rejected") && messageOf(error) !== noKnownServers;
 }
 
 /** Returns 1 up to 128 nodes, and one more for each doubling that has begun. */

@@ -115,6 +115,43 @@ describe("anti-entropy", () => {
     assert.equal(state.services.get("web")?.inSync, true);
   });
 
+  it("sends checks that have the same token in one command", async () => {
+    const { state, catalog } = await running();
+    for (const [id, token] of Object.entries({ a: "one", b: "other", c: "one" })) state.setCheck(check(id), token);
+    await settle();
+    assert.deepEqual(catalog.told.slice(1), ["register check a + check c", "register check b"]);
+  });
+
+  it("splits checks with long outputs among commands", async () => {
+    const { state, catalog } = await running();
+    for (const id of "abc") state.setCheck(check(id, { output: "x".repeat(12_000) }), "");
+    await settle();
+    assert.deepEqual(catalog.told.slice(1), ["register check a + check b", "register check c"]);
+  });
+
+  for (const code of ["permission-denied", "rejected"] as const)
+    it(`a check that is ${code} keeps no other check of its command back`, async () => {
+      const { state, catalog } = await running();
+      const write = catalog.write.bind(catalog);
+      catalog.write = (command) =>
+        JSON.stringify(command).includes('"bad"') ? Promise.reject(new AgentError(code, { message: "no" })) : write(command);
+      for (const id of ["first", "bad", "last"]) state.setCheck(check(id), "");
+      await settle();
+      assert.deepEqual([...catalog.checks.keys()], ["first", "last"]);
+    });
+
+  it("tries only one of its services while it knows no server", async () => {
+    const { state, catalog } = await running();
+    let calls = 0;
+    catalog.write = async () => {
+      calls++;
+      return { kind: "rejected", message: "No known Consul servers" };
+    };
+    for (const id of "abc") state.setService(service(id), "");
+    await settle();
+    assert.equal(calls, 1);
+  });
+
   it("does not send a service again for fields that the servers drop, until other servers appear", async () => {
     const web = { ...service("web"), proxy: { DestinationServiceName: "db" } };
     const { clock, catalog, sync } = await running((state) =>
