@@ -101,6 +101,8 @@ const runsMax = 256;
 /** How many of the running checks may be processes. */
 const scriptsMax = 64;
 const reapInterval: Millis = 30_000;
+/** The longer one is a multiple of the shorter, so checks of all intervals meet. */
+const ticks: readonly Millis[] = [250, 50];
 const aliasInterval: Millis = 60_000;
 /** If this machine cannot carry out a check that many times in a row, the check is critical. */
 const excusesMax = 10;
@@ -278,7 +280,7 @@ export class ChecksMachine implements Machine<CheckInput> {
     this.#entries.set(plan.id, entry);
     if (plan.kind === "alias") this.#aliases++;
     if (plan.kind === "ttl") this.#schedule(entry, now + plan.ttl);
-    else this.#schedule(entry, plan.kind === "alias" ? now : now + between(this.#random, 0, plan.interval));
+    else this.#schedule(entry, plan.kind === "alias" ? now : aligned(plan, now + between(this.#random, 0, plan.interval)));
     if (plan.reapAfter !== Number.POSITIVE_INFINITY && this.#reapAt === Number.POSITIVE_INFINITY)
       this.#reapAt = now + reapInterval;
     return entry;
@@ -347,7 +349,7 @@ export class ChecksMachine implements Machine<CheckInput> {
     entry.lastRun = now;
     const { plan } = entry;
     assert(plan.kind !== "ttl", "a TTL check does not run");
-    this.#schedule(entry, now + (plan.kind === "alias" ? aliasInterval : plan.interval));
+    this.#schedule(entry, plan.kind === "alias" ? now + aliasInterval : aligned(plan, now + plan.interval));
     entry.excuses = outcome.isExcused === true ? entry.excuses + 1 : 0;
     if (entry.excuses > 0 && entry.excuses < excusesMax) return;
     count(entry, outcome.status);
@@ -430,6 +432,16 @@ export class ChecksMachine implements Machine<CheckInput> {
 
 function count(entry: Entry, status: CheckStatus): void {
   entry.failuresInARow = status === "critical" ? entry.failuresInARow + 1 : 0;
+}
+
+/**
+ * Moves a run to the nearest tick, by at most 2.5 % of its interval. Runs that begin together cost
+ * half as much as runs for each of which the process wakes up, and anti-entropy sends their results
+ * together. Processes gain nothing, and starting many at once would hold up other work.
+ */
+function aligned({ kind, interval }: Pick<CheckPlan, "kind"> & { readonly interval: Millis }, at: Millis): Millis {
+  const tick = ticks.find((length) => length <= interval / 20);
+  return tick === undefined || isProcess(kind) ? at : Math.round(at / tick) * tick;
 }
 
 /** Returns whether a check of this kind starts a process. */
