@@ -37,6 +37,8 @@ interface ConnectOptions {
   readonly from?: string;
   /** Writing can continue after the peer has closed its side, as on an accepted connection. */
   readonly allowsHalfOpen?: boolean;
+  /** For streams that add TLS: see `TlsOptions`. */
+  readonly endsWithoutAlert?: boolean;
 }
 
 export interface StreamListener {
@@ -81,6 +83,7 @@ export interface TlsOptions {
   /**
    * A client's `closeWrite` sends no closing alert. A server of Consul may leave the alert unread
    * after a request for a snapshot, so its system resets the connection and the answer is cut.
+   * TLS cannot take over the socket of such a connection, which makes each write dearer.
    */
   readonly endsWithoutAlert?: boolean;
   /** Default: 1.2. */

@@ -121,7 +121,9 @@ export class AgentTls {
       edition: () => this.#edition,
       connect: async (to, options) => {
         const stream = await streams.connect(to, options);
-        return this.#policy.dialing.verifyPeer || purpose.isUnverified ? this.#dial(stream, purpose) : stream;
+        return this.#policy.dialing.verifyPeer || purpose.isUnverified
+          ? this.#dial(stream, purpose, options.endsWithoutAlert)
+          : stream;
       },
     };
   }
@@ -141,7 +143,7 @@ export class AgentTls {
     };
   }
 
-  async #dial(stream: ByteStream, { datacenter, isUnverified }: Purpose): Promise<SecureStream> {
+  async #dial(stream: ByteStream, { datacenter, isUnverified }: Purpose, endsWithoutAlert = false): Promise<SecureStream> {
     const { dialing, verifyServerHostname } = this.#policy;
     assert(dialing.caPem.length > 0, "the machine's authorities never vouch for a server");
     const serverName = this.#serverName(datacenter);
@@ -149,7 +151,7 @@ export class AgentTls {
     const secure = await this.#port.wrap(stream, "client", {
       ...dialing,
       verifyPeer: true,
-      endsWithoutAlert: true,
+      endsWithoutAlert,
       // An operator may give Connect the CA that is in ca_file.
       refusal: (peer) => meshRefusal(peer, undefined),
       ...(verifyServerHostname && { serverName }),

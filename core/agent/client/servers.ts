@@ -112,7 +112,7 @@ export class ClientServers {
     const server = this.#servers.first();
     if (server === undefined) throw noServers();
     try {
-      return await this.#streams.connect(server.address, { timeout: dialTimeout });
+      return await this.#streams.connect(server.address, { timeout: dialTimeout, endsWithoutAlert: true });
     } catch (error) {
       this.#servers.failed(server);
       throw error;
