@@ -54,6 +54,10 @@ describe("the heap of an agent on Node", () => {
     assert.match(await flagsWith({ CONSUL_MEMORY_MIB: "400" }), /--max-old-space-size=300$/);
   });
 
+  it("is collected when it has grown by half", async () => {
+    assert.match(await flagsWith({}), /--heap-growing-percent=50/);
+  });
+
   it("keeps a size that the user has chosen", async () => {
     const flags = await flagsWith({ CONSUL_MEMORY_MIB: "400", NODE_OPTIONS: "--max-old-space-size=500" });
     assert.match(flags, /--max-semi-space-size=4$/);

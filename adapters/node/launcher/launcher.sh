@@ -33,11 +33,12 @@ size_heap() {
 }
 
 # These commands run long. A small young generation is no slower, and 5,000 waiting clients need a
-# third less memory. Any such flag slows the start of Node, though.
+# third less memory. V8 would let the old generation grow to four times its live data before it
+# collects. Any such flag slows the start of Node, though.
 case $* in
   agent* | console* | "connect proxy"* | rendezvous*)
     size_heap
-    exec node --max-semi-space-size=4 $_heap "$_script" "$@" ;;
+    exec node --heap-growing-percent=50 --max-semi-space-size=4 $_heap "$_script" "$@" ;;
 esac
 
 # Node parses all certificates at its start if this variable is set, which takes longer than a whole
