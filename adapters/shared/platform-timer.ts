@@ -5,6 +5,8 @@ import type { Millis } from "../../core/types/ids.ts";
  * The longest delay that the platform's timer supports. With a longer one it would fire at once.
  */
 const platformDelayMax: Millis = 2 ** 31 - 1;
+/** From here on, a millisecond more is harmless, and saves waking the process twice. */
+const longDelay: Millis = 100;
 
 /** `Clock.after` over `setTimeout` and `performance.now`, which every platform has. */
 export class PlatformTimer implements Timer {
@@ -26,7 +28,8 @@ export class PlatformTimer implements Timer {
 
   #arm(delay: Millis): void {
     if (delay === Infinity) return;
-    this.#handle = setTimeout(() => this.#wake(), Math.min(Math.max(Math.ceil(delay), 0), platformDelayMax));
+    const rounded = Math.max(Math.ceil(delay), 0) + (delay >= longDelay ? 1 : 0);
+    this.#handle = setTimeout(() => this.#wake(), Math.min(rounded, platformDelayMax));
   }
 
   /**
