@@ -458,10 +458,9 @@ export class RaftDriver {
       begun = now;
     }
     this.#takeDueSnapshot();
-    // Continue with what applying has caused. If more entries wait, let everything else that is
-    // ready run first.
+    for (const event of this.#machine.takeEvents()) this.#onEvent(event);
+    // If more entries wait, let everything else that is ready run first.
     if (this.#machine.appliedIndex < this.#machine.applicableIndex) this.#clock.after(0, () => this.feed({ kind: "wake" }));
-    else this.#queueTurn();
   }
 
   #refusal(waiting: number): AgentError | undefined {

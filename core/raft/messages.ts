@@ -89,6 +89,11 @@ export interface Append extends Envelope {
   readonly commit: LogIndex;
   /** Consecutive entries. The first has the index `previousIndex + 1`. */
   readonly entries: readonly LogEntry[];
+  /**
+   * The message only passes on the commit index, so the leader wants only a refusal as answer.
+   * Earlier releases neither set nor read this.
+   */
+  readonly isCommitOnly?: true;
 }
 export interface AppendReply extends Envelope {
   readonly kind: "appendReply";

@@ -139,7 +139,9 @@ function sendAppend(raft: RaftState, to: NodeId, progress: Progress): void {
   assert(previousTerm !== undefined, "what is sent is retained");
   const entries =
     previousIndex < log.last ? log.slice(previousIndex, log.last, limits.appendEntriesMax, limits.appendBytesMax) : [];
-  raft.send({ kind: "append", from: raft.id, to, term: raft.term, previousIndex, previousTerm, commit: log.committed, entries });
+  const { id: from, term } = raft;
+  const append: Append = { kind: "append", from, to, term, previousIndex, previousTerm, commit: log.committed, entries };
+  raft.send(entries.length === 0 && progress.state === "replicate" ? { ...append, isCommitOnly: true } : append);
   progress.commitSent = log.committed;
   if (progress.state === "probe") {
     progress.waiting = true;
@@ -195,7 +197,7 @@ export function onAppend(raft: RaftState, message: Append): void {
   raft.matched = Math.max(raft.matched, previousIndex + entries.length);
   // Only the part of the log that this message covers is known to equal the leader's.
   commitTo(raft, Math.min(message.commit, previousIndex + entries.length));
-  acknowledge(raft);
+  if (message.isCommitOnly !== true) acknowledge(raft);
 }
 
 /** Removes entries of an earlier leader that the current one does not have. */

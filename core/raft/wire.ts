@@ -49,8 +49,10 @@ function fieldsOf(message: RaftMessage): readonly unknown[] {
     case "preVoteReply":
     case "voteReply":
       return [message.granted];
-    case "append":
-      return [message.previousIndex, message.previousTerm, message.commit, flatten(message.entries)];
+    case "append": {
+      const fields = [message.previousIndex, message.previousTerm, message.commit, flatten(message.entries)];
+      return message.isCommitOnly === true ? [...fields, true] : fields;
+    }
     case "appendReply":
       return [message.accepted, message.index, message.hintIndex, message.hintTerm];
     case "heartbeat":
@@ -104,6 +106,7 @@ function decodeFields(
         previousTerm: fields.integer(),
         commit: fields.integer(),
         entries: fields.entries(),
+        ...(fields.addedFlag() && { isCommitOnly: true }),
       };
     case "appendReply":
       return {
@@ -166,6 +169,10 @@ class Fields {
   boolean(): boolean {
     const item = this.#items[this.#at++];
     return typeof item === "boolean" ? item : this.#break(false);
+  }
+  /** A boolean that earlier releases leave out. */
+  addedFlag(): boolean {
+    return this.#items[this.#at++] === true;
   }
   id(): string {
     const item = this.#items[this.#at++];

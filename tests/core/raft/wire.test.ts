@@ -19,6 +19,13 @@ const anyMessage = fc.oneof(
   of("vote", { lastIndex: index, lastTerm: index, transfer: fc.boolean() }),
   of("voteReply", { granted: fc.boolean() }),
   of("append", { previousIndex: index, previousTerm: index, commit: index, entries: fc.array(entry, { maxLength: 5 }) }),
+  of("append", {
+    previousIndex: index,
+    previousTerm: index,
+    commit: index,
+    entries: fc.constant([]),
+    isCommitOnly: fc.constant(true),
+  }),
   of("appendReply", { accepted: fc.boolean(), index, hintIndex: index, hintTerm: index }),
   of("heartbeat", { commit: index, round: index }),
   of("heartbeatReply", { round: index }),
