@@ -44,6 +44,12 @@ export { connectName } from "../catalog/tables/tables.ts";
 export { foldedKey } from "../catalog/tables/table.ts";
 export { topics, type Unwatch } from "../catalog/tables/watch.ts";
 
+// Subscriptions to the instances of a service, for a plugin that serves them in its own protocol.
+export { type Ending, queryOf, type Subject } from "../endpoints/subscribe.ts";
+export { type Change as InstanceChange, type ChangeEncoding, type Feed, keyOf, replaced } from "./server/subscriptions/feed.ts";
+export { batchesOf, type EventWriter } from "./server/subscriptions/subscriber.ts";
+export { Subscriptions } from "./server/subscriptions/subscriptions.ts";
+
 // The configuration, also before it is checked (for `Plugin.configDefaults`).
 export { type AclConfig, defaultIntentionAction, isPrimary, keepsTokens } from "../config/acl.ts";
 export type { Setting, Settings } from "../config/schema/decode.ts";

@@ -49,7 +49,15 @@ export interface ReadMeta {
   readonly lastContact: Millis;
   /** Set if rows were left out that the token may not read. */
   readonly isFiltered?: true;
+  /** Set if a client agent has answered from a materialized view. */
+  readonly isStreamed?: true;
 }
+
+/**
+ * How far a materialized view can be behind the leader without knowing it. Before that, the view's
+ * server notices that it has no leader, or the client that its connection is dead.
+ */
+export const viewStalenessMax: Millis = 60_000;
 
 export interface StoreApi {
   /**
@@ -108,6 +116,11 @@ export interface SharedRead<Kind extends QueryKind, Rendered extends object> {
   readonly key: string;
   readonly query: QueryOf<Kind>;
   readonly options: ReadOptions;
+  /**
+   * For a stale read of a service's instances that will be repeated. A client agent may then keep a
+   * materialized view, and answer from it without asking a server (see {@link viewStalenessMax}).
+   */
+  readonly keepsView?: true;
   /** Only the ACL store sets this. */
   readonly view?: CatalogView | undefined;
   readonly render: (answer: Answers[Kind], meta: ReadMeta) => Rendered;

@@ -243,6 +243,7 @@ function checks(values: Values) {
 
 function queries(values: Values) {
   return {
+    useStreamingBackend: values.flag("use_streaming_backend"),
     defaultQueryTime: values.millis("default_query_time"),
     maxQueryTime: values.millis("max_query_time"),
     discoveryMaxStale: values.millis("discovery_max_stale"),

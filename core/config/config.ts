@@ -120,6 +120,7 @@ export interface AgentConfig {
   readonly checkOutputMaxSize: number;
   readonly discardCheckOutput: boolean;
 
+  readonly useStreamingBackend: boolean;
   readonly defaultQueryTime: Millis;
   readonly maxQueryTime: Millis;
   readonly discoveryMaxStale: Millis;

@@ -104,6 +104,20 @@ export async function readResponse<Body = never>(
   return { sequence, error, body: await (error === "" ? readBody : readWhole)(reader) };
 }
 
+/**
+ * Reads the body of a reply, and then the further replies of the same call, while `take` resolves
+ * with true. Throws `Malformed`, also if the call fails or its stream ends before the last reply.
+ */
+export async function readReplies(reader: ValueReader, take: (body: Value) => Promise<boolean>): Promise<void> {
+  let hasMore = await take(await readWhole(reader));
+  // No variable holds a body while the next one is awaited, which may take minutes.
+  const takeNext = (reply: RpcResponse | undefined): Promise<boolean> => {
+    if (reply?.error !== "") throw new Malformed(reply?.error ?? "connection ended before the last reply");
+    return take(reply.body);
+  };
+  while (hasMore) hasMore = await readResponse(reader).then(takeNext);
+}
+
 /** Reads a body without decoding it, to forward it. */
 export function readToPass(reader: ValueReader): Promise<Encoded> {
   return reader.encoded(passedBytesMax);

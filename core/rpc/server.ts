@@ -42,6 +42,11 @@ export interface RpcCall {
   readonly from: Address;
   /** Aborted when the caller no longer waits for the answer. */
   readonly cancel: Cancel;
+  /**
+   * Sends a reply before the last one, and waits while the caller does not read. Only for methods
+   * whose callers expect that. Undefined for a call within the process.
+   */
+  readonly push?: (body: Encodable) => Promise<void>;
 }
 
 export interface RpcServerOptions {
@@ -389,7 +394,8 @@ class Server implements RpcServer {
     cancel: Cancel,
   ): Promise<readonly Bytes[] | undefined> {
     try {
-      const body = await handler(new Fields(request.args), { method: request.method, from: stream.remote, cancel });
+      const push = (reply: Encodable): Promise<void> => send(stream, encodeResponse(request, "", reply));
+      const body = await handler(new Fields(request.args), { method: request.method, from: stream.remote, cancel, push });
       return encodeResponse(request, "", body);
     } catch (error) {
       this.#requestErrors.add(1);

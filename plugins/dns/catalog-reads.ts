@@ -12,7 +12,7 @@ import type { AgentApi } from "../../core/api/agent.ts";
 import type { NodeRecord } from "../../core/catalog/model/records.ts";
 import { sizeOf } from "../../core/catalog/model/size.ts";
 import { stalenessOf } from "../../core/api/cache.ts";
-import type { Consistency } from "../../core/api/store.ts";
+import { type Consistency, viewStalenessMax } from "../../core/api/store.ts";
 import type { Clock, Counter, Logger, Metrics } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { failedWith, messageOf } from "../../core/types/errors.ts";
@@ -93,7 +93,22 @@ export class CatalogReads {
     if (usesCache(target.datacenter, settings)) return this.#cachedView(key, query, target.datacenter, make, settings);
     if (!isOwn(target.datacenter, settings))
       return this.#readLater(query, target.datacenter, consistencyOf(settings), settings).then(make);
-    return this.#view(key, query, make, (instances) => instances.some(isHealthy), settings);
+    const { server, useStreamingBackend, dns } = settings.config;
+    if (server || !useStreamingBackend || !dns.allowStale || dns.maxStale < viewStalenessMax)
+      return this.#view(key, query, make, (instances) => instances.some(isHealthy), settings);
+    return this.#sharedNow<ServiceView>(key, settings) ?? this.#materialized(key, query, make, settings);
+  }
+
+  /** Lets a client agent keep a materialized view of the service for the next questions. */
+  async #materialized(
+    key: string,
+    query: QueryOf<"checkedInstances">,
+    render: (instances: Answers["checkedInstances"]) => ServiceView,
+    settings: Settings,
+  ): Promise<ServiceView> {
+    const options = { consistency: "stale", token: this.#token } as const;
+    const { meta, rendered } = await this.#options.agent.store.readShared({ key, query, options, render, keepsView: true });
+    return this.#tooStale(meta.lastContact, settings) ? render(await this.#readLater(query, "", "default", settings)) : rendered;
   }
 
   nodeView(name: string, datacenter: string, settings: Settings): MaybePromise<NodeView> {

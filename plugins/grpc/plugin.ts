@@ -1,7 +1,7 @@
 /**
  * gRPC on the server port, which agents of Consul 1.10 and later need beside the msgpack RPC.
  *
- *   first byte 8 ──► server.ts ──► subscribe.ts ──► feed.ts ◄── catalog-feeds.ts, remote-feed.ts
+ *   first byte 8 ──► server.ts ──► subscribe.ts ◄── the catalog, or remote-feed.ts
  *                              └─► peering.ts, transfer-leader.ts
  *
  *   grpc.ts       the frames of messages, and statuses

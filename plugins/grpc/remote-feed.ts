@@ -2,9 +2,8 @@
  * Fills a feed from another datacenter, by blocking queries. Servers of every version answer those,
  * and they share the connection and the failover of all other calls to that datacenter.
  */
-import { readKey } from "../../core/agent/extension.ts";
+import { type Feed, keyOf, queryOf, readKey, replaced, type Subject } from "../../core/agent/extension.ts";
 import type { CheckedInstance, ReadOptions, SharedTurns, StoreApi } from "../../core/plugin/mod.ts";
-import { type Feed, keyOf, queryOf, replaced, type Subject } from "./feed.ts";
 
 /** Runs until the feed ends. The other datacenter checks the token. Rejects with its errors. */
 export async function fillFromRemote(

@@ -4,17 +4,26 @@
  *
  *   [NewSnapshotToFollow] ─► instance … ─► EndOfSnapshot ─► change or batch …
  *
- * A client that comes back with an index gets everything again, so a server needs no history.
+ * A client that comes back with an index gets everything again.
  */
-import { type Fields, foldedKey, type ServerContext, tokenForRemote } from "../../core/agent/extension.ts";
-import { type AclApi, AgentError, type Caller, type Clock, SharedTurns } from "../../core/plugin/mod.ts";
-import { CatalogFeeds } from "./catalog-feeds.ts";
-import { type Change, Feed, type Subject } from "./feed.ts";
-import { type Call, code, type Method, type Status } from "./grpc.ts";
-import { subscribeRequest, topic } from "./messages.ts";
-import { decodeMessage } from "./protobuf.ts";
+import {
+  batchesOf,
+  type ChangeEncoding,
+  type Ending,
+  type EventWriter,
+  encodeCheckedInstance,
+  type Fields,
+  type InstanceChange,
+  type ServerContext,
+  type Subject,
+  Subscriptions,
+  tokenForRemote,
+} from "../../core/agent/extension.ts";
+import { type AclApi, AgentError, type Bytes, type Clock, concat, type LogIndex } from "../../core/plugin/mod.ts";
+import { type Call, code, framed, type Method, type Status } from "./grpc.ts";
+import { event, healthOp, serviceHealth, subscribeRequest, topic } from "./messages.ts";
+import { decodeMessage, encodeMessage } from "./protobuf.ts";
 import { fillFromRemote } from "./remote-feed.ts";
-import { Subscriber } from "./subscriber.ts";
 
 export const subscribePath = "/subscribe.StateChangeSubscription/Subscribe";
 
@@ -25,71 +34,94 @@ interface SubscribeOptions {
   readonly server: Pick<ServerContext, "catalog" | "store" | "datacenters">;
 }
 
-const permissionsChanged: Status = {
-  code: code.aborted,
-  message: "The subscription was closed, because the permissions of its token have changed",
+/** Consul's agents refuse a message of more than 8 MiB, and the default of gRPC is 4 MiB. */
+const batchBytesMax = 2 * 1024 * 1024;
+
+const statuses: Readonly<Record<Ending, Status>> = {
+  cancelled: { code: code.unknown, message: "context canceled" },
+  replaced: { code: code.aborted, message: "The subscription was closed, because the state was replaced" },
+  "permissions-changed": {
+    code: code.aborted,
+    message: "The subscription was closed, because the permissions of its token have changed",
+  },
+  // With this code, unlike "aborted", a client keeps its instances while it asks again.
+  "too-slow": { code: code.resourceExhausted, message: "The subscription was closed, because it was read too slowly" },
+  "no-leader": { code: code.unavailable, message: "No cluster leader" },
 };
 
-export function subscribeMethod(options: SubscribeOptions): Method {
-  const subscriptions = new Subscriptions(options);
-  return (call) => {
+const encoding: ChangeEncoding = {
+  registration: (instance) =>
+    encodeMessage(serviceHealth, { Op: healthOp.register, CheckServiceNode: encodeCheckedInstance(instance) }),
+  removal: ({ node, id, service }) =>
+    encodeMessage(serviceHealth, {
+      Op: healthOp.deregister,
+      CheckServiceNode: { Node: { Node: node }, Service: { ID: id, Service: service } },
+    }),
+};
+
+/** The frames of an update, which all subscribers share who see all of it. */
+const framesOfUpdate = new WeakMap<readonly InstanceChange[], readonly Bytes[]>();
+
+export function subscribeMethod({ clock, acl, datacenter: own, server }: SubscribeOptions): Method {
+  const subscriptions = new Subscriptions({ clock, acl, catalog: server.catalog, encoding });
+  return async (call) => {
     const request = decodeMessage(subscribeRequest, call.request);
-    const isHere = ["", options.datacenter].includes(request.text("Datacenter"));
-    return isHere ? subscriptions.here(call, request) : subscriptions.elsewhere(call, request);
-  };
-}
-
-class Subscriptions {
-  readonly #options: SubscribeOptions;
-  readonly #turns: SharedTurns;
-  readonly #catalogFeeds: CatalogFeeds;
-  readonly #feeds = new Map<string, Feed>();
-
-  constructor(options: SubscribeOptions) {
-    this.#options = options;
-    this.#turns = new SharedTurns(options.clock);
-    this.#catalogFeeds = new CatalogFeeds(options.server.catalog, this.#turns);
-  }
-
-  async here(call: Call, request: Fields): Promise<Status> {
-    const { acl, server } = this.#options;
     const subject = subjectOf(request);
-    const [token, index] = [request.text("Token"), request.uint64("Index")];
+    const [datacenter, token, index] = [request.text("Datacenter"), request.text("Token"), request.uint64("Index")];
+    const writer = writerOf(call, index > 0);
+    if (datacenter !== "" && datacenter !== own) {
+      const options = { consistency: "default", datacenter, token: await tokenForRemote(acl, token) } as const;
+      const store = server.datacenters.store(datacenter);
+      const ending = await subscriptions.serveFrom(
+        subject,
+        { origin: [datacenter, options.token], fill: (feed, turns) => fillFromRemote(feed, subject, { store, options, turns }) },
+        writer,
+      );
+      return statuses[ending];
+    }
     // A server that has just started must not say that a service is empty. And one that lags must
     // not take a client back behind what another server has told it.
     await server.store.fresh(index > server.catalog.lastIndex ? "default" : "stale", call.cancel);
-    const caller = await acl.resolve(token, call.cancel);
-    const feed = this.#feed(subject, [], (fresh) => this.#catalogFeeds.fill(fresh, subject));
-    const subscriber = new Subscriber(call, feed, { turns: this.#turns, sees: visibility(caller, subject) });
-    const unwatch = acl.watch(caller, () => subscriber.end(permissionsChanged));
-    const status = await subscriber.run(index > 0).finally(unwatch);
+    const ending = await subscriptions.serve(subject, await acl.resolve(token, call.cancel), writer);
     // A token that is gone gets its own error.
-    if (status === permissionsChanged) await acl.resolve(token, call.cancel);
-    return status;
-  }
+    if (ending === "permissions-changed") await acl.resolve(token, call.cancel);
+    return statuses[ending];
+  };
+}
 
-  async elsewhere(call: Call, request: Fields): Promise<Status> {
-    const { acl, server } = this.#options;
-    const [subject, datacenter, turns] = [subjectOf(request), request.text("Datacenter"), this.#turns];
-    const token = await tokenForRemote(acl, request.text("Token"));
-    const store = server.datacenters.store(datacenter);
-    const feed = this.#feed(subject, [datacenter, token], (fresh) => {
-      const options = { consistency: "default", datacenter, token } as const;
-      fillFromRemote(fresh, subject, { store, options, turns }).catch((error: unknown) => fresh.ended.abort(error));
-    });
-    return new Subscriber(call, feed, { turns, sees: () => true }).run(request.uint64("Index") > 0);
-  }
+/** `hasState` is true if the client has instances from before, which it must forget. */
+function writerOf(call: Call, hasState: boolean): EventWriter {
+  const first = hasState ? [framed(encodeMessage(event, { NewSnapshotToFollow: true }))] : [];
+  const send = async (instances: readonly InstanceChange[], index: LogIndex, last: readonly Bytes[]): Promise<void> => {
+    const frames = [...first.splice(0), ...instances.map((instance) => framed(eventOf(index, instance))), ...last];
+    if (frames.length > 0) await call.send(concat(frames));
+  };
+  return {
+    cancel: call.cancel,
+    instances: (instances, index) => send(instances, index, []),
+    endOfSnapshot: (instances, index) =>
+      send(instances, index, [framed(encodeMessage(event, { Index: index, EndOfSnapshot: true }))]),
+    *update(changes, { before, index }) {
+      const frames = framesOfUpdate.get(changes) ?? [...framesOf(changes, before, index)];
+      framesOfUpdate.set(changes, frames);
+      for (const frame of frames) yield call.send(frame);
+    },
+  };
+}
 
-  /** Finds a feed, or starts one. It ends with its last subscriber. */
-  #feed({ service, isMesh }: Subject, origin: readonly string[], fill: (feed: Feed) => void): Feed {
-    const key = JSON.stringify([foldedKey(service), isMesh, ...origin]);
-    const known = this.#feeds.get(key);
-    if (known !== undefined) return known;
-    const feed = new Feed();
-    this.#feeds.set(key, feed);
-    feed.ended.addEventListener("abort", () => this.#feeds.delete(key));
-    fill(feed);
-    return feed;
+function eventOf(index: LogIndex, { payload }: InstanceChange): Bytes {
+  return encodeMessage(event, { Index: index, ServiceHealth: payload });
+}
+
+/**
+ * One event, or a batch, which the client applies at once. If that would be too large, only its
+ * last part has the new index. So the client wakes its readers when it has all parts.
+ */
+function* framesOf(changes: readonly InstanceChange[], before: LogIndex, index: LogIndex): Generator<Bytes> {
+  for (const { batch, isLast } of batchesOf(changes, batchBytesMax)) {
+    const Index = isLast ? index : before;
+    const events = batch.map((change) => eventOf(Index, change));
+    yield framed(events.length === 1 ? (events[0] as Bytes) : encodeMessage(event, { Index, EventBatch: events }));
   }
 }
 
@@ -105,10 +137,4 @@ function subjectOf(request: Fields): Subject {
   if (service === "" || request.flag("WildcardSubject"))
     throw new AgentError("bad-request", { message: "A subscription needs the name of one service as its Key" });
   return { service, isMesh: asked === topic.mesh };
-}
-
-/** Proxies reveal their destination, so its name must be visible, too. */
-function visibility({ authorizer }: Caller, { service, isMesh }: Subject): (change: Change) => boolean {
-  if (isMesh && !authorizer.allows("service", "read", service)) return () => false;
-  return (change) => authorizer.allows("node", "read", change.node) && authorizer.allows("service", "read", change.service);
 }

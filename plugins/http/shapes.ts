@@ -118,8 +118,17 @@ export function checkHead(check: CheckFields, node: string, serviceName: string,
 }
 
 /** Writes an instance with its node and its checks, for /v1/health/service. */
-export function checkedInstanceJson(instance: CheckedInstance): string {
-  return `{"Node":${nodeJson(instance.node)},"Service":${nodeServiceJson(instance.service)},"Checks":${jsonArray(instance.checks, plainCheck)}}`;
+/** The result may be kept, so it is joined: a concatenation would hold on to all its parts. */
+export function checkedInstanceJson({ node, service, checks }: CheckedInstance): string {
+  return [
+    '{"Node":',
+    nodeJson(node),
+    ',"Service":',
+    nodeServiceJson(service),
+    ',"Checks":',
+    jsonArray(checks, plainCheck),
+    "}",
+  ].join("");
 }
 
 const plainCheck = (check: CheckRecord): string => checkJson(check);

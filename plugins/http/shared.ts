@@ -162,7 +162,8 @@ export function* joined(pieces: readonly Bytes[]): Generator<undefined, Bytes, u
 }
 
 export function metaHeaders(meta: ReadMeta): string[] {
-  return ["X-Consul-Index", String(meta.index), "X-Consul-Query-Backend", "blocking-query", ...leaderHeaders(meta)];
+  const backend = meta.isStreamed ? "streaming" : "blocking-query";
+  return ["X-Consul-Index", String(meta.index), "X-Consul-Query-Backend", backend, ...leaderHeaders(meta)];
 }
 
 export function leaderHeaders(meta: ReadMeta): string[] {

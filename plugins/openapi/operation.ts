@@ -114,7 +114,11 @@ export const filtered = header(
 );
 export const leaderHeaders = all(
   header("X-Consul-Knownleader", boolean, "Whether the server that answered knows a leader."),
-  header("X-Consul-Query-Backend", string, "Always `blocking-query`."),
+  header(
+    "X-Consul-Query-Backend",
+    string,
+    "`streaming` if a client agent has answered from a materialized view, or else `blocking-query`.",
+  ),
   header("X-Consul-Lastcontact", uint64, "The milliseconds since that server last heard from the leader."),
 );
 export const effective = header(

@@ -46,7 +46,7 @@ const ofRpc = {
 const ofHttp = {
   ...ofBoth,
   "*: headers.content-type": "an empty body has no type",
-  "health *: headers.x-consul-query-backend": "our agents read by blocking queries",
+  "health *: headers.x-consul-query-backend": "under servers of Consul, our agents use blocking queries",
   "health cached: headers": "only in Consul does a blocking query fill the cache",
   "token expanded: body.ResolvedByAgent": "the client expands it, so that this works under servers of 1.8",
   "ui services: body.*.Datacenter": "only Consul's own web UI reads it",

@@ -28,6 +28,13 @@ async function start(config: NonNullable<CreateClusterOptions["config"]>) {
       const [cache, age, index] = ["X-Cache", "Age", "X-Consul-Index"].map((name) => response.headers.get(name));
       return { status: response.status, body: await response.text(), cache, age, index };
     },
+    /** The reply of an agent, with the headers that tell how it was made. */
+    async reply(agent: ClusterMember, path: string, token = "") {
+      const response = await fetch(`${agent.url}/v1/health/service/web?${path}`, { headers: { "X-Consul-Token": token } });
+      const names = ["Query-Backend", "Index", "Results-Filtered-By-ACLs"];
+      const [backend, index, filtered] = names.map((name) => response.headers.get(`X-Consul-${name}`));
+      return { status: response.status, body: await response.text(), backend, index, filtered };
+    },
     [Symbol.asyncDispose]: cluster.stop,
   };
 }
@@ -89,5 +96,54 @@ describe("the cache of a client agent", () => {
       const { status, cache } = await rig.get(path);
       assert.deepEqual([status, cache], [200, null]);
     }
+  });
+});
+
+describe("a materialized view at a client agent", () => {
+  it("gives the server's reply byte for byte, for short and long lists", async () => {
+    await using rig = await start({});
+    const { server, client, reply } = rig;
+    for (const count of [1, 200]) {
+      const service = { ...serviceFields("web"), meta: {}, tags: ["a"] };
+      await Promise.all(Array.from({ length: count }, (_, at) => server.store.write(registration(`m${at}`, { service }))));
+      for (const query of ["index=1", "index=1&passing&tag=a&pretty", "", "stale&filter=Node.Node%20%3D%3D%20n"])
+        assert.deepEqual(await reply(client, query), { ...(await reply(server, query)), backend: "streaming" });
+    }
+    assert.equal((await reply(client, "index=1&filter=nonsense")).status, (await reply(server, "filter=nonsense")).status);
+  });
+
+  it("is started by a DNS question, unless the settings ask for fresher answers or forbid it", async () => {
+    for (const [config, backend] of [
+      [{}, "streaming"],
+      [{ dns_config: { allow_stale: false } }, "blocking-query"],
+      [{ dns_config: { max_stale: "59s" } }, "blocking-query"],
+      [{ use_streaming_backend: false }, "blocking-query"],
+    ] as const) {
+      await using rig = await start(config);
+      assert.equal(await rig.lookUp(), "10.0.0.1 10.0.0.1");
+      assert.equal((await rig.reply(rig.client, "")).backend, backend);
+    }
+  });
+
+  it("does not show by its index that a hidden instance has changed, and ends with its token", async () => {
+    await using rig = await start({ acl: aclConfig.acl });
+    const { server, client, reply } = rig;
+    const call = aclApi((path, init) => server.fetch(path, init));
+    const { ID } = await call("PUT policy", {
+      Name: "p",
+      Rules: 'node "n" { policy = "read" } service "web" { policy = "read" }',
+    });
+    const { AccessorID, SecretID: token } = await call("PUT token", { Policies: [{ ID }] });
+    const changeHidden = (address: string) =>
+      server.store.write(registration("hidden", { address, service: serviceFields("web") }), { token: managementSecret });
+    const { index, body } = await reply(server, "", token);
+    for (const address of ["10.0.0.8", "10.0.0.9"]) {
+      await changeHidden(address);
+      const expected = { status: 200, body, backend: "streaming", index, filtered: "true" };
+      assert.deepEqual(await reply(client, `index=${index}&wait=10ms`, token), expected);
+    }
+    const waiting = reply(client, `index=${index}`, token);
+    await call(`DELETE token/${AccessorID}`);
+    assert.equal((await waiting).status, 403);
   });
 });

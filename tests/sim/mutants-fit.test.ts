@@ -10,9 +10,10 @@ import {
   logMutations,
   mutated,
   mutations,
+  viewMutations,
 } from "./mutants.ts";
 
-const lists = [mutations, diskMutations, logMutations, driverMutations, agentMutations, identityMutations];
+const lists = [mutations, diskMutations, logMutations, driverMutations, agentMutations, identityMutations, viewMutations];
 
 it("the text that each planted error replaces is in its file exactly once", () => {
   for (const mutation of [...lists, bootstrapMutations, gossipMutations].flat()) assert.doesNotThrow(() => mutated(mutation));

@@ -488,6 +488,37 @@ export const identityMutations: readonly Mutation[] = [
   one("a client drops a server that answers", "core/agent/client/server-list.ts", "isDue() && (await ping(server))", "false"),
 ];
 
+const healthViews = "core/agent/client/health-views.ts";
+const materializedView = "core/agent/client/materialized-view.ts";
+
+/** Errors that let a client agent's materialized view differ from the catalog (view-swarm.ts). */
+export const viewMutations: readonly Mutation[] = [
+  one("a view keeps a removed instance", materializedView, "if (isRemoval) rows.delete(key);", "if (isRemoval) rows.get(key);"),
+  one("a view shows half an update", "core/agent/server/subscriptions/rpc.ts", "isLast ? index : 0", "index"),
+  one("a rendering outlives a change", healthViews, "if (events.index > 0) this.#forgetRenderings(entry);", ""),
+  one("a view outlives its stream", healthViews, "if (entry.ended.aborted) return;\n    // One", "return;\n    // One"),
+  one("a default read trusts the view", healthViews, "let meta = isTrusted ?", "let meta = isTrusted || !ended.aborted ?"),
+  one("a watcher sleeps through a restore", healthViews, 'ended.reason === "replaced" || ', ""),
+  one(
+    "a subscription outlives a restore",
+    "core/agent/server/subscriptions/catalog-feeds.ts",
+    "if (isReplaced) feed.ended.abort(replaced);",
+    "",
+  ),
+  one(
+    "a subscription outlives its permissions",
+    "core/agent/server/subscriptions/subscriptions.ts",
+    'subscriber.end("permissions-changed")',
+    "undefined",
+  ),
+  one(
+    "a server without a leader keeps its subscribers",
+    "core/agent/server/subscriptions/rpc.ts",
+    'this.#subscriptions.endAll("no-leader")',
+    "undefined",
+  ),
+];
+
 /** Returns the source with the error in it. Throws if the edit no longer fits. */
 export function mutated({ name, file, edits }: Mutation): string {
   let source = readFileSync(join(root, file), "utf8");

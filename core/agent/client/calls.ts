@@ -15,11 +15,12 @@ import { type Encodable, Malformed, type Value } from "../../codec/msgpack.ts";
 import { type Clock, formatAddress, type Logger, type Metrics, type Random } from "../../ports/mod.ts";
 import { between } from "../../ports/random.ts";
 import type { RpcClient } from "../../rpc/client.ts";
-import { type ReadBody, readWhole } from "../../rpc/codec.ts";
+import { type ReadBody, readReplies, readWhole } from "../../rpc/codec.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError, messageOf, noKnownServers, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { ServerList } from "./server-list.ts";
+import type { ValueReader } from "../../codec/value-stream.ts";
 
 export interface ServerCallsOptions {
   readonly client: RpcClient;
@@ -119,6 +120,20 @@ export class ServerCalls {
         if (attempt >= servers.size) await this.#pause(between(random, 0, holdTimeout() * pauseShare), cancel);
       }
     }
+  }
+
+  /**
+   * Makes a call with many replies, at the first server and only once. `take` resolves with whether
+   * more replies follow. `ended` rejects like {@link RpcClient.call}. Undefined without a server.
+   */
+  stream(
+    { method, args, cancel }: Pick<ServerCall, "method" | "args"> & { readonly cancel: Cancel },
+    take: (reply: Value) => Promise<boolean>,
+  ): { readonly server: string; readonly ended: Promise<void> } | undefined {
+    const { client, servers } = this.#options;
+    const server = servers.first();
+    const readAll = (reader: ValueReader): Promise<void> => readReplies(reader, take);
+    return server && { server: server.name, ended: client.receive(server.address, method, args, readAll, { cancel }) };
   }
 
   #pause(delay: Millis, cancel: Cancel | undefined): Promise<void> {

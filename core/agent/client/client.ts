@@ -73,6 +73,7 @@ export class Client implements Role {
       metrics,
       config: currentConfig,
       clusterSize: () => members.members("lan").length,
+      usesViews: () => config.useStreamingBackend && this.#cluster.hasOnlyProconsulServers,
     });
     const { store } = servers;
     this.#options = options;

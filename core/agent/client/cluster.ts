@@ -57,6 +57,7 @@ export class ClientCluster {
   readonly #options: ClientClusterOptions;
   #events: ClientClusterEvents | undefined;
   #serverCount = 0;
+  #hasOnlyProconsulServers = false;
   #leader = "";
   #peers: readonly string[] = [];
   #datacenters: readonly string[];
@@ -121,6 +122,11 @@ export class ClientCluster {
     return this.#serverCount;
   }
 
+  /** False while a server of Consul is alive. It would log each call of a method that it lacks. */
+  get hasOnlyProconsulServers(): boolean {
+    return this.#hasOnlyProconsulServers;
+  }
+
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#timer?.cancel();
@@ -129,7 +135,9 @@ export class ClientCluster {
 
   #onMember(member: Member): void {
     // Only for servers: each poll goes through all members, and thousands may join at once.
-    if (serverOf(member, this.#options.config.datacenter) !== undefined) this.#onServer();
+    const server = serverOf(member, this.#options.config.datacenter);
+    if (server !== undefined) this.#onServer();
+    if (server?.reachable === false) this.#options.servers.store.views.serverFailed(server.name);
     this.#events?.onMember(member);
   }
 
@@ -137,6 +145,7 @@ export class ClientCluster {
     const { members, servers } = this.#options;
     const alive = members.servers().filter((server) => server.reachable);
     servers.set(alive);
+    this.#hasOnlyProconsulServers = alive.every(({ isProconsul }) => isProconsul);
     const first = alive.length > 0 && this.#serverCount === 0;
     this.#serverCount = alive.length;
     if (first) {

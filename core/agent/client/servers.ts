@@ -26,6 +26,8 @@ export interface ClientServersOptions {
   readonly connections?: { readonly idleTimeout: Millis; readonly idleStreamsMax: number };
   /** See {@link ServerCalls}. */
   readonly refusal?: () => AgentError | undefined;
+  /** See {@link ClientStore}. */
+  readonly usesViews?: () => boolean;
   /** Called when the last server was removed. */
   readonly onEmpty?: () => void;
 }
@@ -70,7 +72,13 @@ export class ClientServers {
     this.#streams = streams;
     this.#client = client;
     this.#servers = servers;
-    this.store = new ClientStore({ calls: this.calls, clock, config });
+    this.store = new ClientStore({
+      calls: this.calls,
+      clock,
+      random: random.fork("views"),
+      config,
+      usesViews: options.usesViews,
+    });
   }
 
   /** Takes over the servers that may be asked. Called for each change of a member. */

@@ -2,13 +2,23 @@
  * The catalog as a client agent sees it: through the servers.
  *
  *   HTTP, DNS, anti-entropy ──StoreApi──► ClientStore ──┬─ reads ─► CoalescedReads ─────────► ServerCalls ──► RpcClient
- *                                                       └─ blocking reads ─► RemoteWatches ──┘
+ *                                                       ├─ blocking reads ─► RemoteWatches ──┤
+ *                                                       └─ service health ─► HealthViews ────┘
  *
- * The store keeps no answers, so every answer comes from a server. The servers decide on
- * consistency and datacenters.
+ * Apart from the views, the store keeps no answers. The servers decide on consistency and
+ * datacenters.
  */
 import { readKey } from "../../api/read-key.ts";
-import type { Blocking, ReadMeta, ReadOptions, Shared, SharedRead, StoreApi, WriteOptions } from "../../api/store.ts";
+import type {
+  Blocking,
+  Consistency,
+  ReadMeta,
+  ReadOptions,
+  Shared,
+  SharedRead,
+  StoreApi,
+  WriteOptions,
+} from "../../api/store.ts";
 import type { Command, CommandResult } from "../../catalog/model/commands.ts";
 import type { Answers, Query, QueryKind, QueryOf, Selection } from "../../catalog/model/queries.ts";
 import type { AgentConfig } from "../../config/config.ts";
@@ -25,17 +35,22 @@ import type { ReadBody } from "../../rpc/codec.ts";
 import { late } from "../../time/late-cancel.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError } from "../../types/errors.ts";
+import { AgentError, shuttingDown } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { ResponseDecoder } from "./answers.ts";
 import type { ServerCalls } from "./calls.ts";
 import { CoalescedReads } from "./coalesced-reads.ts";
 import { RemoteWatches } from "./watches.ts";
+import { HealthViews } from "./health-views.ts";
+import type { Random } from "../../ports/random.ts";
 
 export interface ClientStoreOptions {
   readonly calls: ServerCalls;
   readonly clock: Clock;
+  readonly random: Random;
   readonly config: () => AgentConfig;
+  /** Whether the store may start materialized views now. By default it never does. */
+  readonly usesViews?: (() => boolean) | undefined;
 }
 
 /**
@@ -51,6 +66,7 @@ export const timeoutAfter = (wait: Millis): Millis => callTimeout + wait * (1 + 
 type Found<Kind extends QueryKind> = { readonly meta: ReadMeta; readonly answer: Answers[Kind] };
 
 export class ClientStore implements StoreApi {
+  readonly views: HealthViews;
   readonly #options: ClientStoreOptions;
   readonly #watches: RemoteWatches;
   readonly #merged: CoalescedReads<object>;
@@ -64,6 +80,12 @@ export class ClientStore implements StoreApi {
       clock: options.clock,
       limits: () => ({ defaultWait: options.config().defaultQueryTime, maxWait: options.config().maxQueryTime }),
       ask: (request, blocking) => this.#rendered(request, blocking),
+    });
+    this.views = new HealthViews({
+      ...options,
+      isEnabled: options.usesViews ?? (() => false),
+      call: (call, where) => this.call(call, where),
+      ask: (request, blocking) => this.#shared(request, blocking),
     });
   }
 
@@ -86,18 +108,16 @@ export class ClientStore implements StoreApi {
     request: SharedRead<Kind, Rendered>,
     blocking?: Blocking,
   ): Promise<Shared<Rendered>> {
-    const any = forItsToken(request as unknown as SharedRead<QueryKind, object>);
-    const ask = (cancel: Cancel | undefined) => this.#rendered({ ...any, options: withCancel(any.options, cancel) }, undefined);
-    const shared =
-      blocking === undefined || blocking.minIndex <= 0
-        ? await this.#merged.read(any.key, late(this.#options.clock, blocking?.cancel ?? any.options.cancel), ask)
-        : await this.#watches.wait(any, blocking);
-    return shared as Shared<Rendered>;
+    const key = forToken(request.key, request.options.token);
+    const any = { ...request, key } as unknown as SharedRead<QueryKind, object>;
+    const cancel = blocking?.cancel ?? request.options.cancel;
+    const terms = { minIndex: 0, wait: 0, ...blocking, ...(cancel && { cancel }) };
+    return (await (this.views.read(any, terms) ?? this.#shared(any, terms))) as Shared<Rendered>;
   }
 
-  /** Always undefined, because the store keeps no answers. */
-  sharedNow(): undefined {
-    return undefined;
+  /** Answers only reads with `keepsView`. */
+  sharedNow<Rendered extends object>(key: string, consistency: Consistency, token?: string): Shared<Rendered> | undefined {
+    return consistency === "stale" ? (this.views.now(forToken(key, token)) as Shared<Rendered> | undefined) : undefined;
   }
 
   async write(command: Command, options: WriteOptions = {}): Promise<CommandResult> {
@@ -134,8 +154,16 @@ export class ClientStore implements StoreApi {
    * Ends all waiting reads with `reason`, or with `closed` by default. The RPC client stays open;
    * its owner closes it.
    */
-  stop(reason?: AgentError): void {
+  stop(reason: AgentError = shuttingDown()): void {
+    this.views.stop(reason);
     this.#watches.stop(reason);
+  }
+
+  #shared(request: SharedRead<QueryKind, object>, blocking: Blocking): Promise<Shared<object>> {
+    if (blocking.minIndex > 0) return this.#watches.wait(request, blocking);
+    const ask = (cancel: Cancel | undefined) =>
+      this.#rendered({ ...request, options: withCancel(request.options, cancel) }, undefined);
+    return this.#merged.read(request.key, late(this.#options.clock, blocking.cancel), ask) as Promise<Shared<object>>;
   }
 
   async #rendered(request: SharedRead<QueryKind, object>, blocking: Blocking | undefined): Promise<Shared<object>> {
@@ -229,9 +257,8 @@ function methodOf(query: Exclude<Query, QueryOf<"byAddress">>): ReadMethod {
 }
 
 /** Only servers know which tokens have the same permissions, so only equal secrets share a call. */
-function forItsToken(request: SharedRead<QueryKind, object>): SharedRead<QueryKind, object> {
-  const { token = "" } = request.options;
-  return token === "" ? request : { ...request, key: `#${token.length}:${token}${request.key}` };
+function forToken(key: string, token = ""): string {
+  return token === "" ? key : `#${token.length}:${token}${key}`;
 }
 
 function withCancel(options: ReadOptions, cancel: Cancel | undefined): ReadOptions {

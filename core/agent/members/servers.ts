@@ -23,6 +23,8 @@ export interface ServerMember {
   /** True for a server that bootstraps a cluster of its own. */
   readonly bootstrap: boolean;
   readonly readReplica: boolean;
+  /** False for a server of Consul. */
+  readonly isProconsul: boolean;
 }
 
 const portMax = 65_535;
@@ -47,6 +49,7 @@ export function serverOf(member: Member, datacenter: string): ServerMember | und
     expect: Number.isInteger(expected) && expected > 0 ? expected : 0,
     bootstrap: bootstrap === "1",
     readReplica: hasReplicaTag(member),
+    isProconsul: member.tags["proconsul"] !== undefined,
   };
 }
 

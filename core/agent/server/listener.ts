@@ -25,8 +25,9 @@ import type { Datacenters } from "./datacenters.ts";
 import { Fields } from "../../codec/fields.ts";
 import { tokenForRemote } from "../../api/remote-datacenter.ts";
 import type { Resolver } from "../acl/resolver.ts";
+import { type SubscribeOptions, subscribeHandlers } from "./subscriptions/rpc.ts";
 
-export interface ListenerOptions {
+export interface ListenerOptions extends Pick<SubscribeOptions, "catalog" | "store" | "aclStore"> {
   readonly tls: AgentTls;
   readonly runtime: Runtime;
   readonly config: AgentConfig;
@@ -78,10 +79,14 @@ export function createListener(options: ListenerOptions): RpcServer {
     logger: logger.child("rpc"),
     metrics,
     at: { host: config.bindAddr, port: config.ports.server },
-    handlers: forwarding(handlers, {
-      datacenter,
-      forward: async (to, method, args, cancel) => datacenters.forward(to, method, await leaving(args, options), cancel),
-    }),
+    handlers: new Map([
+      ...forwarding(handlers, {
+        datacenter,
+        forward: async (to, method, args, cancel) => datacenters.forward(to, method, await leaving(args, options), cancel),
+      }),
+      // These are not forwarded, because a forwarded call has only one reply.
+      ...subscribeHandlers({ ...options, clock, datacenter }),
+    ]),
     acceptor: options.tls.acceptor(),
     unverifiedMethods: options.unverifiedMethods,
     upgrades: new Map<number, (stream: ByteStream) => Promise<void>>([

@@ -130,7 +130,7 @@ export class Server implements Role {
 
   #addExtensions(): void {
     const { extensions, runtime, tls, config, currentConfig } = this.#options;
-    const { store, acl, resolver, peers, datacenters, snapshots } = this.#components;
+    const { catalog, store, acl, resolver, peers, datacenters, snapshots } = this.#components;
     store.dependOn(extensions(queryPrerequisites));
     const methods = extensions(rpcMethods);
     for (const method of methods) this.rpc.register(method);
@@ -142,6 +142,9 @@ export class Server implements Role {
       config,
       currentConfig,
       logger: this.#logger,
+      catalog,
+      store,
+      aclStore: this.store,
       acl,
       resolver,
       peers,

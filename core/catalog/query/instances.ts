@@ -1,6 +1,6 @@
 /** Reads of the instances of a service, with or without the checks that apply to them. */
 import type { LogIndex } from "../../types/ids.ts";
-import { type Steps, visitAll } from "../../types/steps.ts";
+import { filtered, type Steps, visitAll } from "../../types/steps.ts";
 import { shortRowsMax } from "../../types/work-limits.ts";
 import { nearTopics } from "./catalog.ts";
 import { checkedInstanceFields, instanceFields } from "../filter/filter-fields.ts";
@@ -16,11 +16,13 @@ import {
   type Topic,
 } from "../model/queries.ts";
 import type { CheckedInstance, NodeRecord, ServiceInstance, ServiceRecord } from "../model/records.ts";
-import { hasTags, select } from "./select.ts";
+import { hasMeta, hasTags, select } from "./select.ts";
 import { foldedKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
+import { filterBudget } from "../../types/budget.ts";
+import { compileFilter } from "../filter/filter.ts";
 
 const nodesAndServices: readonly Topic[] = [topics.nodes, topics.services];
 const nodesServicesAndChecks: readonly Topic[] = [topics.nodes, topics.services, topics.checks];
@@ -137,8 +139,28 @@ function* checkedInstancesOf(
   if (rows.length === 0 && !query.filter) return [];
   const instances = yield* tagged(tables, rows, query, resultFilter, (instance) => withChecks(tables, instance));
   const selected = yield* select(tables, instances, query, { fields: checkedInstanceFields, nodeOf, isShown }, resultFilter);
-  if (query.withoutCritical) return selected.filter(({ checks }) => checks.every(({ status }) => status !== "critical"));
-  return query.passingOnly ? passingInstances(selected) : selected;
+  return byHealth(selected, query);
+}
+
+/**
+ * Answers a query from all instances of its service, as the catalog would. The query must not need
+ * other tables: no `near`, and no central defaults. Throws `rejected` for an invalid filter.
+ */
+export function* selectInstances(
+  all: readonly CheckedInstance[],
+  query: QueryOf<"checkedInstances">,
+): Steps<readonly CheckedInstance[]> {
+  const matches = compileFilter(query.filter ?? "", checkedInstanceFields, filterBudget(true));
+  const [tags, nodeMeta] = [query.tags ?? [], Object.entries(query.nodeMeta ?? {})];
+  if (matches === undefined && tags.length + nodeMeta.length === 0) return byHealth(all, query);
+  const isWanted = (one: CheckedInstance): boolean =>
+    hasTags(one.service.tags, tags) && hasMeta(one.node, nodeMeta) && matches?.(one) !== false;
+  return byHealth(yield* filtered(all, isWanted), query);
+}
+
+function byHealth(instances: readonly CheckedInstance[], query: QueryOf<"checkedInstances">): readonly CheckedInstance[] {
+  if (query.withoutCritical) return instances.filter(({ checks }) => checks.every(({ status }) => status !== "critical"));
+  return query.passingOnly ? passingInstances(instances) : instances;
 }
 
 export function byAddress(tables: Tables, address: string, resultFilter?: ResultFilter): Evaluation<Answers["byAddress"]> {

@@ -445,7 +445,7 @@ const laterRows: readonly Row[] = [
   ["ui_config.metrics_proxy.add_headers[].value", "string", "", "yes", "idle"],
   ["ui_config.metrics_proxy.path_allowlist", "strings", [], "yes", "idle"],
   ["ui_config.dashboard_url_templates", "map", {}, "yes", "built"],
-  ["use_streaming_backend", "bool", true, "no", "idle"],
+  ["use_streaming_backend", "bool", true, "no", "built"],
   ["version_metadata", "string", "", "no", "fixed"],
   ["xds.update_max_per_second", "float", none, "yes", "idle"],
   ...Object.entries({ defaults: "built", internal_rpc: "built", https: "built", grpc: "idle" } as const).flatMap(([protocol, status]): readonly Row[] => [

@@ -1,6 +1,6 @@
 /** /v1/health/: checks, and instances of services with their checks. */
 import type { ItemOf, QueryOf } from "../../../core/catalog/model/queries.ts";
-import type { CheckRecord } from "../../../core/catalog/model/records.ts";
+import type { CheckedInstance, CheckRecord } from "../../../core/catalog/model/records.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { parseBool } from "../../../core/go/numbers.ts";
@@ -90,8 +90,20 @@ function instances(
     parameters,
     ...discoveryRead,
     cacheable: true,
-    list: { write: (instance) => checkedInstanceJson(seen.instance(instance)) },
+    list: { write: (instance) => instanceJson(seen.instance(instance)) },
   });
+}
+
+/** A materialized view keeps the instances that have not changed, so their JSON is kept too. */
+const jsonOfInstance = new WeakMap<CheckedInstance, string>();
+
+function instanceJson(instance: CheckedInstance): string {
+  let json = jsonOfInstance.get(instance);
+  if (json === undefined) {
+    json = checkedInstanceJson(instance);
+    jsonOfInstance.set(instance, json);
+  }
+  return json;
 }
 
 function readPassing(request: HttpRequest): boolean {

@@ -237,6 +237,8 @@ HTTP and the web UI:
     ignored.
   disable_http_unprintable_char_filter: Allows unprintable characters in the names of keys that are
     written, and of events.
+  use_streaming_backend: Lets a client agent subscribe to the changes of services, and answer health
+    queries and DNS questions from materialized views. With false, it asks for whole lists.
   default_query_time: How long a blocking query waits if it has no `?wait`.
   max_query_time: The longest time that a blocking query may ask to wait.
   discovery_max_stale: If above 0, reads for service discovery that name no consistency mode may be

@@ -5,6 +5,8 @@
 import { fc } from "../../support/property.ts";
 import type { Command, KvOp, TxnOp } from "../../../core/catalog/model/commands.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
+import type { ServiceFields } from "../../../core/catalog/model/records.ts";
+import { parseEntry } from "../../../core/connect/entry-rules.ts";
 
 const anyKey = fc.constantFrom("a", "a/", "a/b", "a/b/c", "a/c", "b", "b/a", "é", "😀");
 const anyNode = fc.constantFrom("n1", "n2", "N2");
@@ -168,4 +170,39 @@ export const anyCommand: fc.Arbitrary<Command> = fc.oneof(
       updates: [{ node, segment: "", coordinate: { vec: [at, 0], error: 1, adjustment: 0, height: 0 } }],
     })),
   },
+);
+
+/** Registers a node, and with `service` an instance of "web" that has these fields. */
+export function register(node: string, service?: Partial<ServiceFields>, address = "10.0.0.1"): Command {
+  const defaults = { kind: "", id: "web", service: "web", tags: [], address: "", taggedAddresses: undefined, meta: undefined };
+  const more = {
+    port: 80,
+    weights: { passing: 1, warning: 1 },
+    enableTagOverride: false,
+    proxy: undefined,
+    connectNative: false,
+  };
+  const ofNode = { node, id: "", address, datacenter: "dc1", taggedAddresses: undefined, nodeMeta: undefined };
+  return {
+    kind: "register",
+    ...ofNode,
+    skipNodeUpdate: false,
+    service: service && { ...defaults, ...more, ...service },
+    checks: [],
+    now: 0,
+  };
+}
+
+export const anyGatewayCommand: fc.Arbitrary<Command> = fc.oneof(
+  fc
+    .record({
+      node: fc.constantFrom("n1", "N1", "n2"),
+      id: fc.constantFrom("g", "G", "web0"),
+      service: fc.constantFrom("tg", "TG"),
+    })
+    .map(({ node, ...service }) => register(node, { kind: "terminating-gateway", ...service })),
+  fc.subarray(["web", "db", "*"]).map((names) => {
+    const entry = parseEntry({ Kind: "terminating-gateway", Name: "tg", Services: names.map((Name) => ({ Name })) });
+    return { kind: "configEntryPut" as const, entry };
+  }),
 );

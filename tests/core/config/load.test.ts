@@ -571,6 +571,7 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
   checkUpdateInterval: 300_000,
   checkOutputMaxSize: 4096,
   discardCheckOutput: false,
+  useStreamingBackend: true,
   defaultQueryTime: 300_000,
   maxQueryTime: 600_000,
   discoveryMaxStale: 0,

@@ -3,20 +3,19 @@ import { anybody } from "../../../core/acl/acl.ts";
 import { withoutAcls } from "../../../core/api/acl.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
-import type { CheckedInstance, ServiceFields } from "../../../core/catalog/model/records.ts";
+import type { CheckedInstance } from "../../../core/catalog/model/records.ts";
 import { Fields } from "../../../core/codec/fields.ts";
 import { decode, encode } from "../../../core/codec/msgpack.ts";
-import { parseEntry } from "../../../core/connect/entry-rules.ts";
 import { decodeCheckedInstance, encodeCheckedInstance } from "../../../core/endpoints/wire/records.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import type { Bytes } from "../../../core/types/bytes.ts";
-import { queryOf } from "../../../plugins/grpc/feed.ts";
+import { queryOf } from "../../../core/endpoints/subscribe.ts";
 import { code, messagesOf } from "../../../plugins/grpc/grpc.ts";
 import { event, serviceHealth, subscribeRequest } from "../../../plugins/grpc/messages.ts";
 import { decodeMessage, encodeMessage } from "../../../plugins/grpc/protobuf.ts";
 import { subscribeMethod } from "../../../plugins/grpc/subscribe.ts";
-import { backlogBytesMax } from "../../../plugins/grpc/subscriber.ts";
-import { anyCommand } from "../../core/catalog/random-commands.ts";
+import { backlogBytesMax } from "../../../core/agent/server/subscriptions/subscriber.ts";
+import { anyCommand, anyGatewayCommand, register } from "../../core/catalog/random-commands.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 
@@ -103,40 +102,6 @@ function nameOf({ node, service }: CheckedInstance): string {
 function overRpc(instance: CheckedInstance): CheckedInstance {
   return decodeCheckedInstance(new Fields(decode(encode(encodeCheckedInstance(instance)))));
 }
-
-function register(node: string, service?: Partial<ServiceFields>, address = "10.0.0.1"): Command {
-  const defaults = { kind: "", id: "web", service: "web", tags: [], address: "", taggedAddresses: undefined, meta: undefined };
-  const more = {
-    port: 80,
-    weights: { passing: 1, warning: 1 },
-    enableTagOverride: false,
-    proxy: undefined,
-    connectNative: false,
-  };
-  const ofNode = { node, id: "", address, datacenter: "dc1", taggedAddresses: undefined, nodeMeta: undefined };
-  return {
-    kind: "register",
-    ...ofNode,
-    skipNodeUpdate: false,
-    service: service && { ...defaults, ...more, ...service },
-    checks: [],
-    now: 0,
-  };
-}
-
-const anyGatewayCommand: fc.Arbitrary<Command> = fc.oneof(
-  fc
-    .record({
-      node: fc.constantFrom("n1", "N1", "n2"),
-      id: fc.constantFrom("g", "G", "web0"),
-      service: fc.constantFrom("tg", "TG"),
-    })
-    .map(({ node, ...service }) => register(node, { kind: "terminating-gateway", ...service })),
-  fc.subarray(["web", "db", "*"]).map((names) => {
-    const entry = parseEntry({ Kind: "terminating-gateway", Name: "tg", Services: names.map((Name) => ({ Name })) });
-    return { kind: "configEntryPut" as const, entry };
-  }),
-);
 
 describe("a subscription", () => {
   it("adds up to the answer of the query, after any commands at any moments", async () => {

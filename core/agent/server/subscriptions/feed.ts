@@ -5,35 +5,24 @@
  *   source ──publish──► instances                 for the snapshots of new subscribers
  *                   └─► update ─► update ─► …     kept only while a subscriber is behind
  */
-import { encodeCheckedInstance, foldedKey } from "../../core/agent/extension.ts";
-import {
-  type Bytes,
-  CancelSource,
-  type CheckedInstance,
-  equalBytes,
-  type LogIndex,
-  type QueryOf,
-} from "../../core/plugin/mod.ts";
-import { code, type Status } from "./grpc.ts";
-import { healthOp, serviceHealth } from "./messages.ts";
-import { encodeMessage } from "./protobuf.ts";
-
-/** The subject of a subscription. */
-export interface Subject {
-  readonly service: string;
-  /** Its proxies, native instances and terminating gateways, in place of its own instances. */
-  readonly isMesh: boolean;
-}
+import type { CheckedInstance } from "../../../catalog/model/records.ts";
+import { foldedKey } from "../../../catalog/tables/table.ts";
+import type { Ending, InstanceName } from "../../../endpoints/subscribe.ts";
+import { CancelSource } from "../../../time/cancel-source.ts";
+import { type Bytes, equalBytes } from "../../../types/bytes.ts";
+import type { LogIndex } from "../../../types/ids.ts";
 
 /** Ends the subscriptions of a feed whose index may have gone back. Clients then forget theirs. */
-export const replaced: Status = { code: code.aborted, message: "The subscription was closed, because the state was replaced" };
+export const replaced: Ending = "replaced";
+
+/** Encodes changes for one protocol. */
+export interface ChangeEncoding {
+  registration(instance: CheckedInstance): Bytes;
+  removal(name: InstanceName): Bytes;
+}
 
 /** The registration or the removal of an instance. */
-export interface Change {
-  readonly node: string;
-  readonly id: string;
-  readonly service: string;
-  /** The message `serviceHealth`. */
+export interface Change extends InstanceName {
   readonly payload: Bytes;
 }
 
@@ -42,8 +31,6 @@ export interface Update {
   readonly changes: readonly Change[];
   /** The bytes of all updates of the feed up to this one, and including it. */
   readonly offset: number;
-  /** The events of all `changes`, once a subscriber who sees them all has needed them. */
-  frames?: readonly Bytes[];
   next?: Update;
 }
 
@@ -52,22 +39,28 @@ export class Feed {
   readonly instances: Map<string, Change> = new Map();
   /** Each is called after each update, and when the feed ends. */
   readonly subscribers: Set<() => void> = new Set();
-  /** Aborted when the last subscriber has left, or with the `Status` or the error that ends all. */
+  /** Aborted when the last subscriber has left, or with the `Ending` or the error that ends all. */
   readonly ended: CancelSource = new CancelSource();
   /** Its index is 0 until the instances are known. */
   latest: Update = { index: 0, changes: [], offset: 0 };
   readonly #staged = new Map<string, { readonly fresh: Change | undefined; readonly removal: Change | undefined }>();
+  readonly #encoding: ChangeEncoding;
 
-  constructor() {
+  constructor(encoding: ChangeEncoding) {
+    this.#encoding = encoding;
     this.ended.addEventListener("abort", () => this.#notify());
   }
 
   /** Prepares a change of one instance, unless the feed has it like that. Undefined removes it. */
   stage(key: string, instance: CheckedInstance | undefined): void {
-    const [old, fresh] = [this.instances.get(key), instance && registration(instance)];
+    const [old, fresh] = [this.instances.get(key), instance && this.#registration(instance)];
     const isSame = old === undefined || fresh === undefined ? old === fresh : equalBytes(old.payload, fresh.payload);
     if (isSame) this.#staged.delete(key);
-    else this.#staged.set(key, { fresh, removal: old && !hasSameNames(old, fresh) ? removal(old) : undefined });
+    else
+      this.#staged.set(key, {
+        fresh,
+        removal: old && !hasSameNames(old, fresh) ? { ...old, payload: this.#encoding.removal(old) } : undefined,
+      });
   }
 
   /** The instances that the feed has, or is about to have. */
@@ -93,30 +86,21 @@ export class Feed {
     this.#notify();
   }
 
+  #registration(instance: CheckedInstance): Change {
+    const { node, service } = instance;
+    return { node: node.node, id: service.id, service: service.service, payload: this.#encoding.registration(instance) };
+  }
+
   #notify(): void {
     for (const notify of this.subscribers) notify();
   }
-}
-
-export function queryOf({ service, isMesh }: Subject): QueryOf<"checkedInstances"> {
-  return { kind: "checkedInstances", service, passingOnly: false, ...(isMesh && { through: "connect" }) };
 }
 
 export function keyOf({ node, id }: { readonly node: string; readonly id: string }): string {
   return foldedKey(node, id);
 }
 
-function registration(instance: CheckedInstance): Change {
-  const payload = encodeMessage(serviceHealth, { Op: healthOp.register, CheckServiceNode: encodeCheckedInstance(instance) });
-  return { node: instance.node.node, id: instance.service.id, service: instance.service.service, payload };
-}
-
 /** To Consul's agents, a name in another case is another instance. And a token may not see it. */
 function hasSameNames(old: Change, fresh: Change | undefined): boolean {
   return fresh?.node === old.node && fresh.id === old.id && fresh.service === old.service;
-}
-
-function removal({ node, id, service }: Change): Change {
-  const CheckServiceNode = { Node: { Node: node }, Service: { ID: id, Service: service } };
-  return { node, id, service, payload: encodeMessage(serviceHealth, { Op: healthOp.deregister, CheckServiceNode }) };
 }

@@ -4,9 +4,17 @@
  *
  *   command ──effects──► the instances that may differ ──in turns──► read and encode ──► one update
  */
-import { type Catalog, connectName, type Effect, foldedKey, type Unwatch } from "../../core/agent/extension.ts";
-import { type LogIndex, type ServiceRecord, type SharedTurns, sameData } from "../../core/plugin/mod.ts";
-import { type Feed, keyOf, queryOf, replaced, type Subject } from "./feed.ts";
+import type { Catalog } from "../../../catalog/catalog.ts";
+import type { Effect } from "../../../catalog/model/changes.ts";
+import type { ServiceRecord } from "../../../catalog/model/records.ts";
+import { foldedKey } from "../../../catalog/tables/table.ts";
+import { connectName } from "../../../catalog/tables/tables.ts";
+import type { Unwatch } from "../../../catalog/tables/watch.ts";
+import { queryOf, type Subject } from "../../../endpoints/subscribe.ts";
+import type { SharedTurns } from "../../../time/turns.ts";
+import type { LogIndex } from "../../../types/ids.ts";
+import { sameData } from "../../../types/same.ts";
+import { type Feed, keyOf, replaced } from "./feed.ts";
 
 /** Names of an instance. */
 type Place = Pick<ServiceRecord, "node" | "id">;

@@ -1,0 +1,392 @@
+/**
+ * Answers health queries from materialized views. A view has the instances of one service that one
+ * token may read. A subscription keeps it current, so a server sends changes instead of lists.
+ *
+ *   blocking, or `keepsView`   starts a view if there is none
+ *   any other read             uses a view if there is one
+ *
+ * A stale read that blocks or has `keepsView` trusts the view. Each other read first asks a server
+ * for the index of the service, with its own consistency, and uses the view if that has the index.
+ *
+ * Invariant: a view exists only while its subscription does. When that ends, its readers ask a
+ * server as if there were no views. So errors, retries and outages have only one implementation.
+ */
+import { type Blocking, type ReadMeta, type ReadOptions, type Shared, type SharedRead, waitOf } from "../../api/store.ts";
+import type { QueryKind, QueryOf } from "../../catalog/model/queries.ts";
+import type { CheckedInstance } from "../../catalog/model/records.ts";
+import { selectInstances } from "../../catalog/query/instances.ts";
+import type { Value } from "../../codec/msgpack.ts";
+import type { AgentConfig } from "../../config/config.ts";
+import type { Call } from "../../endpoints/dispatch/method.ts";
+import {
+  decodeEvents,
+  type Ending,
+  encodeSubject,
+  type ServiceIndex,
+  type Subject,
+  serviceIndexCall,
+  subscribeMethod,
+} from "../../endpoints/subscribe.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
+import { between, type Random } from "../../ports/random.ts";
+import { CancelSource } from "../../time/cancel-source.ts";
+import { SharedTurns } from "../../time/turns.ts";
+import { type Waiter, Waiters, type WaitOptions } from "../../time/waiters.ts";
+import type { Cancel } from "../../types/cancel.ts";
+import { type AgentError, failedWith } from "../../types/errors.ts";
+import type { LogIndex, Millis } from "../../types/ids.ts";
+import type { Steps } from "../../types/steps.ts";
+import { cacheKeyLengthMax } from "../../types/work-limits.ts";
+import type { ServerCalls } from "./calls.ts";
+import { CoalescedReads } from "./coalesced-reads.ts";
+import { MaterializedView } from "./materialized-view.ts";
+
+type Request = SharedRead<QueryKind, object>;
+type HealthRequest = SharedRead<"checkedInstances", object>;
+
+export interface HealthViewsOptions {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly config: () => Pick<AgentConfig, "datacenter" | "defaultQueryTime" | "maxQueryTime">;
+  readonly calls: Pick<ServerCalls, "stream">;
+  readonly call: <Reply>(call: Call<Reply>, options: ReadOptions) => Promise<Reply>;
+  /** Reads without a view. */
+  readonly ask: (request: Request, blocking: Blocking) => Promise<Shared<object>>;
+  /** False while views are turned off, or a server is known not to offer subscriptions. */
+  readonly isEnabled: () => boolean;
+  readonly limits?: { readonly viewsMax: number; readonly bytesMax: number };
+}
+
+/** The limits for all views together. The bytes include their renderings. */
+const limitsDefault = { viewsMax: 4096, bytesMax: 256 * 1024 * 1024 };
+/** How many renderings of one view are kept. Queries with other tags or filters have their own. */
+const renderingsMax = 64;
+/** So many instances are rendered in one go. */
+const shortListMax = 128;
+/** A view ends after this time without readers, because each change costs its server something. */
+const idleMax: Millis = 300_000;
+/** A view ends at one to two times this age, so that subscriptions move to servers that are new. */
+const ageMin: Millis = 1_800_000;
+const sweepInterval: Millis = 60_000;
+const snapshotTimeout: Millis = 60_000;
+/** How long a read waits for a change of which a server has told it. */
+const catchUpTimeout: Millis = 500;
+/** No view starts for this long after a failure, and for longer if a server lacks the method. */
+const retryAfter: Millis = 5000;
+const unsupportedRetryAfter: Millis = 300_000;
+/** Servers add up to this share of a wait at random, and so does a view. */
+const jitterShare = 1 / 16;
+
+interface IndexWait extends WaitOptions {
+  readonly minIndex: LogIndex;
+}
+
+interface Entry {
+  readonly key: string;
+  readonly subject: Subject;
+  readonly view: MaterializedView;
+  /** Aborted with the `Ending`. */
+  readonly ended: CancelSource;
+  readonly waiters: Set<Waiter<Entry, IndexWait, void>>;
+  /** The keys of its renderings. */
+  readonly rendered: Set<string>;
+  readonly expiresAt: Millis;
+  /** The name of the server. */
+  server: string;
+  renderedBytes: number;
+  usedAt: Millis;
+}
+
+interface Rendering {
+  readonly entry: Entry;
+  readonly made: Promise<Shared<object>>;
+  /** Set when it is made, if its request has `keepsView`. */
+  now: Shared<object> | undefined;
+}
+
+export class HealthViews {
+  readonly #options: HealthViewsOptions;
+  readonly #entries = new Map<string, Entry>();
+  /** By the key of the request. They end with the next change of their view. */
+  readonly #renderings = new Map<string, Rendering>();
+  readonly #waiters: Waiters<Entry, IndexWait, void>;
+  readonly #indexes: CoalescedReads<ServiceIndex>;
+  readonly #turns: SharedTurns;
+  #bytes = 0;
+  #retryAt: Millis = 0;
+  #sweep: Timer | undefined;
+
+  constructor(options: HealthViewsOptions) {
+    const { clock } = options;
+    this.#options = options;
+    this.#indexes = new CoalescedReads(clock);
+    this.#turns = new SharedTurns(clock);
+    this.#waiters = new Waiters({ clock, onDue: (now) => this.#onDue(now), onCancelled: (entry) => this.#release(entry) });
+  }
+
+  /** For metrics, and for finding leaks. */
+  get counts(): { readonly views: number; readonly bytes: number; readonly waiters: number } {
+    return { views: this.#entries.size, bytes: this.#bytes, waiters: this.#waiters.size };
+  }
+
+  /** Returns the rendering of an earlier read with `keepsView`, unless the view has changed. */
+  now(key: string): Shared<object> | undefined {
+    const rendering = this.#renderings.get(key);
+    if (rendering !== undefined) rendering.entry.usedAt = this.#options.clock.monotonic();
+    return rendering?.now;
+  }
+
+  /** The key of the request must contain its token. Returns undefined if no view can answer. */
+  read(request: Request, blocking: Blocking): Promise<Shared<object>> | undefined {
+    const { query, options } = request;
+    if (query.kind !== "checkedInstances" || !this.#canAnswer(query, options)) return undefined;
+    const { token = "" } = options;
+    const subject = { service: query.service, isMesh: query.through === "connect" };
+    const key = `${subject.isMesh} ${token.length} ${token}${subject.service}`;
+    const startsView = blocking.minIndex > 0 || request.keepsView === true;
+    const entry = this.#entries.get(key) ?? (startsView ? this.#start(key, subject, token) : undefined);
+    if (entry === undefined || (!startsView && entry.view.index === 0)) return undefined;
+    return this.#answer(entry, request as unknown as HealthRequest, blocking).finally(() => this.#release(entry));
+  }
+
+  /** Ends the views that come from this server. Its connection may take long to time out. */
+  serverFailed(name: string): void {
+    for (const entry of this.#entries.values()) if (entry.server === name) this.#end(entry, "cancelled");
+  }
+
+  /** Rejects all waiters. */
+  stop(closed: AgentError): void {
+    this.#retryAt = Number.POSITIVE_INFINITY;
+    for (const entry of this.#entries.values()) {
+      this.#waiters.rejectAll(entry, closed);
+      this.#end(entry, "cancelled");
+    }
+    this.#waiters.stop();
+  }
+
+  #canAnswer({ near, mergesDefaults, through }: QueryOf<"checkedInstances">, { consistency, datacenter }: ReadOptions): boolean {
+    const needsOtherTables = Boolean(near) || mergesDefaults === true || through === "ingress";
+    return !needsOtherTables && consistency !== "consistent" && (!datacenter || datacenter === this.#options.config().datacenter);
+  }
+
+  async #answer(entry: Entry, request: HealthRequest, { minIndex, wait, cancel }: Blocking): Promise<Shared<object>> {
+    const { clock, random, config, ask } = this.#options;
+    const { view, ended } = entry;
+    const [begun, asked] = [clock.monotonic(), waitOf(config(), wait)];
+    const deadline = begun + asked + between(random, 0, asked * jitterShare);
+    entry.usedAt = begun;
+    if (!(await this.#passes(entry, { minIndex: 0, deadline: begun + snapshotTimeout, cancel }))) this.#end(entry, "too-slow");
+    const isTrusted = request.options.consistency === "stale" && (minIndex > 0 || request.keepsView === true);
+    let meta = isTrusted ? view.meta : await this.#confirm(entry, request.options, cancel);
+    if (meta !== undefined && minIndex > 0) {
+      const hasChanged = await this.#passes(entry, { minIndex, deadline, cancel });
+      // A wait without news ends with the word of a server, as any other blocking query does.
+      meta = hasChanged ? view.meta : await this.#confirm(entry, request.options, cancel);
+    }
+    if (meta !== undefined && !ended.aborted) {
+      const { meta: shown, rendered } = await this.#render(entry, request);
+      const { knownLeader, lastContact } = meta;
+      return { meta: meta.isStreamed ? shown : { ...shown, knownLeader, lastContact }, rendered };
+    }
+    // The reader's index says nothing about the new state, or about its new permissions.
+    const isReset = ended.reason === "replaced" || ended.reason === "permissions-changed";
+    const left = begun + asked - clock.monotonic();
+    const blocks = minIndex > 0 && left > 0 && !isReset;
+    return ask(request as unknown as Request, { minIndex: blocks ? minIndex : 0, wait: left, ...(cancel && { cancel }) });
+  }
+
+  /**
+   * Asks a server for the index of the service. Returns that server's metadata when the view has
+   * reached the index, and undefined if it does not.
+   */
+  async #confirm(entry: Entry, options: ReadOptions, cancel: Cancel | undefined): Promise<ReadMeta | undefined> {
+    const { clock, call } = this.#options;
+    const { view } = entry;
+    // The index of a service without instances moves with other services.
+    if (entry.ended.aborted || view.isEmpty) return undefined;
+    const before = view.index;
+    const { consistency, token = "" } = options;
+    const ask = (shared: Cancel | undefined) =>
+      call(serviceIndexCall(entry.subject), { consistency, token, ...(shared && { cancel: shared }) });
+    const found = await this.#indexes.read(`${consistency} ${entry.key}`, cancel, ask).catch((error: unknown) => {
+      if (!failedWith(error, "unknown-method")) throw error;
+    });
+    if (found === undefined || found.permissions !== view.permissions || found.meta.index < before) return undefined;
+    const deadline = clock.monotonic() + catchUpTimeout;
+    if (await this.#passes(entry, { minIndex: found.meta.index - 1, deadline, cancel })) return found.meta;
+    this.#end(entry, "too-slow");
+    return undefined;
+  }
+
+  /** Resolves with whether the view's index passes `minIndex` before the deadline and its end. */
+  async #passes(entry: Entry, wait: IndexWait): Promise<boolean> {
+    if (entry.view.index <= wait.minIndex && !entry.ended.aborted) {
+      const refusal = this.#waiters.refusal(wait.cancel);
+      if (refusal !== undefined) throw refusal;
+      await this.#waiters.add(entry, wait);
+    }
+    return entry.view.index > wait.minIndex;
+  }
+
+  #onDue(now: Millis): void {
+    for (let late = this.#waiters.late(now); late !== undefined; late = this.#waiters.late(now)) this.#wake(late);
+  }
+
+  #wake(waiter: Waiter<Entry, IndexWait, void>): void {
+    this.#waiters.free(waiter);
+    waiter.resolve();
+  }
+
+  /** Renders the view as it is now. Equal requests share the result until the view changes. */
+  #render(entry: Entry, request: HealthRequest): Promise<Shared<object>> {
+    const { key } = request;
+    const known = this.#renderings.get(key);
+    if (known !== undefined) return known.made;
+    const made = this.#inTurns(renderSteps(request, entry.view.instances(), entry.view.meta));
+    if (entry.rendered.size >= renderingsMax || key.length > cacheKeyLengthMax) return made;
+    const rendering: Rendering = { entry, made, now: undefined };
+    this.#renderings.set(key, rendering);
+    entry.rendered.add(key);
+    const keep = (shared: Shared<{ readonly bytes?: number }>): void => {
+      if (this.#renderings.get(key) !== rendering) return;
+      if (request.keepsView) rendering.now = shared;
+      entry.renderedBytes += shared.rendered.bytes ?? 0;
+      this.#charge(entry, shared.rendered.bytes ?? 0);
+    };
+    // The readers get the error, such as that of an invalid filter.
+    made.then(keep, () => {});
+    return made;
+  }
+
+  async #inTurns<Result>(steps: Steps<Result>): Promise<Result> {
+    for (;;) {
+      if (this.#turns.over) await this.#turns.next();
+      const step = steps.next();
+      if (step.done === true) return step.value;
+    }
+  }
+
+  #start(key: string, subject: Subject, token: string): Entry | undefined {
+    const { clock, random, config, calls, isEnabled } = this.#options;
+    const now = clock.monotonic();
+    if (now < this.#retryAt || key.length > cacheKeyLengthMax || !isEnabled() || !this.#makeRoom(1)) return undefined;
+    const entry: Entry = {
+      key,
+      subject,
+      view: new MaterializedView(subject),
+      ended: new CancelSource(),
+      waiters: new Set(),
+      rendered: new Set(),
+      expiresAt: now + between(random, ageMin, 2 * ageMin),
+      server: "",
+      renderedBytes: 0,
+      usedAt: now,
+    };
+    const args = { Datacenter: config().datacenter, Token: token, ...encodeSubject(subject) };
+    const stream = calls.stream({ method: subscribeMethod, args, cancel: entry.ended }, (reply) => this.#onReply(entry, reply));
+    if (stream === undefined) return undefined;
+    entry.server = stream.server;
+    stream.ended.catch((error: unknown) => this.#onFailure(entry, error));
+    this.#entries.set(key, entry);
+    this.#sweepLater();
+    return entry;
+  }
+
+  /** Resolves with whether more replies follow. */
+  async #onReply(entry: Entry, reply: Value): Promise<boolean> {
+    if (this.#turns.over) await this.#turns.next();
+    if (entry.ended.aborted) return false;
+    const events = decodeEvents(reply);
+    if (typeof events === "string") {
+      if (events === "no-leader") this.#pause(retryAfter);
+      this.#end(entry, events);
+      return false;
+    }
+    const { view } = entry;
+    const before = view.bytes;
+    view.apply(events);
+    if (events.index > 0) this.#forgetRenderings(entry);
+    this.#charge(entry, view.bytes - before);
+    if (events.index > 0) for (const waiter of entry.waiters) if (waiter.terms.minIndex < view.index) this.#wake(waiter);
+    return true;
+  }
+
+  #onFailure(entry: Entry, error: unknown): void {
+    if (entry.ended.aborted) return;
+    // One reader's bad token must not cost the others their views.
+    if (!failedWith(error, "permission-denied"))
+      this.#pause(failedWith(error, "unknown-method") ? unsupportedRetryAfter : retryAfter);
+    this.#end(entry, "cancelled");
+  }
+
+  #pause(duration: Millis): void {
+    this.#retryAt = Math.max(this.#retryAt, this.#options.clock.monotonic() + duration);
+  }
+
+  /** Counts memory that a view has taken. If there is no room for it, the view ends. */
+  #charge(entry: Entry, bytes: number): void {
+    this.#bytes += bytes;
+    if (this.#makeRoom(0)) return;
+    this.#pause(sweepInterval);
+    this.#end(entry, "cancelled");
+  }
+
+  /** Ends views without waiters, the least recently used first, until `more` further ones fit. */
+  #makeRoom(more: number): boolean {
+    const { viewsMax, bytesMax } = this.#options.limits ?? limitsDefault;
+    while (this.#entries.size + more > viewsMax || this.#bytes > bytesMax) {
+      let oldest: Entry | undefined;
+      for (const entry of this.#entries.values())
+        if (entry.waiters.size === 0 && (oldest === undefined || entry.usedAt < oldest.usedAt)) oldest = entry;
+      if (oldest === undefined) return false;
+      this.#end(oldest, "cancelled");
+    }
+    return true;
+  }
+
+  /** Called when a reader has left. An empty view ends, because anyone can invent names. */
+  #release(entry: Entry): void {
+    entry.usedAt = this.#options.clock.monotonic();
+    if (entry.view.isEmpty && entry.waiters.size === 0) this.#end(entry, "cancelled");
+  }
+
+  #end(entry: Entry, ending: Ending): void {
+    if (entry.ended.aborted) return;
+    entry.ended.abort(ending);
+    this.#entries.delete(entry.key);
+    this.#forgetRenderings(entry);
+    this.#bytes -= entry.view.bytes;
+    for (const waiter of entry.waiters) this.#wake(waiter);
+    if (this.#entries.size > 0) return;
+    this.#sweep?.cancel();
+    this.#sweep = undefined;
+  }
+
+  #forgetRenderings(entry: Entry): void {
+    for (const key of entry.rendered) this.#renderings.delete(key);
+    entry.rendered.clear();
+    this.#bytes -= entry.renderedBytes;
+    entry.renderedBytes = 0;
+  }
+
+  #sweepLater(): void {
+    const { clock } = this.#options;
+    this.#sweep ??= clock.after(sweepInterval, () => {
+      this.#sweep = undefined;
+      this.#sweepLater();
+      const now = clock.monotonic();
+      for (const entry of this.#entries.values())
+        if (now >= entry.expiresAt || (entry.waiters.size === 0 && now - entry.usedAt >= idleMax)) this.#end(entry, "cancelled");
+    });
+  }
+}
+
+function* renderSteps(
+  { query, render, renderLong }: HealthRequest,
+  all: readonly CheckedInstance[],
+  meta: ReadMeta,
+): Steps<Shared<object>> {
+  const answer = yield* selectInstances(all, query);
+  const isLong = renderLong !== undefined && answer.length > shortListMax;
+  return { meta, rendered: isLong ? yield* renderLong(answer, () => meta) : render(answer, meta) };
+}

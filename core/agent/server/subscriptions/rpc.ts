@@ -1,0 +1,175 @@
+/** The handlers of Health.Subscribe and Health.ServiceIndex (core/endpoints/subscribe.ts). */
+import { anonymous, type Caller } from "../../../acl/acl.ts";
+import { readKey } from "../../../api/read-key.ts";
+import type { Consistency, ReadMeta, ReadOptions, StoreApi } from "../../../api/store.ts";
+import type { Fields } from "../../../codec/fields.ts";
+import type { Encodable } from "../../../codec/msgpack.ts";
+import type { NamedHandler } from "../../../endpoints/dispatch/method.ts";
+import {
+  decodeSubject,
+  type Ending,
+  encodeEnding,
+  encodeEvents,
+  encodeRegistration,
+  encodeRemoval,
+  encodeServiceIndex,
+  queryOf,
+  type Subject,
+  serviceIndexMethod,
+  subscribeMethod,
+} from "../../../endpoints/subscribe.ts";
+import { decodeQueryOptions, requestDatacenter } from "../../../endpoints/wire/query-options.ts";
+import type { Timer } from "../../../ports/clock.ts";
+import type { RpcCall } from "../../../rpc/server.ts";
+import type { Cancel } from "../../../types/cancel.ts";
+import { AgentError, assert, rejected } from "../../../types/errors.ts";
+import { FairSemaphore } from "../../../types/fair-semaphore.ts";
+import type { LogIndex, Millis } from "../../../types/ids.ts";
+import { type Steps, visitAll } from "../../../types/steps.ts";
+import { requiredPermissions, seesAll } from "../../acl/queries.ts";
+import type { Change } from "./feed.ts";
+import { batchesOf } from "./subscriber.ts";
+import { Subscriptions, type SubscriptionsOptions } from "./subscriptions.ts";
+
+export interface SubscribeOptions extends Omit<SubscriptionsOptions, "encoding"> {
+  readonly datacenter: string;
+  readonly store: {
+    fresh(consistency: Consistency, cancel?: Cancel): Promise<void>;
+    meta(index: LogIndex): ReadMeta;
+  };
+  /** The store behind the enforcement of ACLs. */
+  readonly aclStore: Pick<StoreApi, "readShared">;
+}
+
+/** Half of the port's streams, so that subscriptions leave room for calls. */
+const subscriptionsMax = 65_536;
+const subscriptionsPerClientMax = 8192;
+/** A client decodes a reply of about this size in one go. */
+const replyBytes = 16_384;
+/**
+ * Subscriptions end if the server is without a leader at two checks in a row. So they outlast an
+ * election, but no client keeps following a server that is cut off.
+ */
+const leaderCheckInterval: Millis = 5000;
+
+export function subscribeHandlers(options: SubscribeOptions): readonly NamedHandler[] {
+  const handlers = new SubscribeHandlers(options);
+  return [
+    [subscribeMethod, async (args, call) => encodeEnding(await handlers.subscribe(args, call))],
+    [serviceIndexMethod, (args, call) => handlers.serviceIndex(args, call)],
+  ];
+}
+
+class SubscribeHandlers {
+  readonly #options: SubscribeOptions;
+  readonly #subscriptions: Subscriptions;
+  readonly #places = new FairSemaphore(subscriptionsMax, subscriptionsPerClientMax);
+  #count = 0;
+  #leaderCheck: Timer | undefined;
+
+  constructor(options: SubscribeOptions) {
+    this.#options = options;
+    this.#subscriptions = new Subscriptions({
+      ...options,
+      encoding: { registration: encodeRegistration, removal: encodeRemoval },
+    });
+  }
+
+  async subscribe(args: Fields, { from, cancel, push }: RpcCall): Promise<Ending> {
+    assert(push !== undefined, "subscriptions come from the server port");
+    const subject = this.#subjectOf(args);
+    if (!this.#hasLeader()) return "no-leader";
+    if (!this.#places.take(from.host))
+      throw new AgentError("rate-limited", { message: "RPC rate limit exceeded: this server has too many subscriptions" });
+    if (this.#count++ === 0) this.#checkLeaderLater(true);
+    try {
+      return await this.#serve(subject, { token: args.text("Token"), cancel, push });
+    } finally {
+      this.#places.leave(from.host);
+      if (--this.#count === 0) this.#leaderCheck?.cancel();
+    }
+  }
+
+  async serviceIndex(args: Fields, { cancel }: RpcCall): Promise<Encodable> {
+    const { acl, store } = this.#options;
+    const subject = this.#subjectOf(args);
+    const { consistency, token } = decodeQueryOptions(args);
+    await store.fresh(consistency, cancel);
+    const caller = await acl.resolve(token, cancel);
+    const meta = seesWhole(caller, subject)
+      ? store.meta(this.#options.catalog.instances.of(queryOf(subject)).index)
+      : await this.#filteredMeta(subject, token, cancel);
+    const fresh = consistency === "stale" ? meta : { ...meta, knownLeader: true, lastContact: 0 };
+    return encodeServiceIndex({ meta: fresh, permissions: caller.authorizer.id });
+  }
+
+  async #serve(
+    subject: Subject,
+    { token, cancel, push }: { token: string } & Required<Omit<RpcCall, "method" | "from">>,
+  ): Promise<Ending> {
+    const { acl, store } = this.#options;
+    // A server that has just started must not say that a service is empty.
+    await store.fresh("stale", cancel);
+    const caller = await acl.resolve(token, cancel);
+    const permissions = caller.authorizer.id;
+    let [isFiltered, isInSnapshot] = [false, true];
+    const send = (changes: readonly Change[], index: LogIndex): Promise<void> =>
+      push(encodeEvents(changes, { index: isInSnapshot ? 0 : index, isFiltered, permissions }));
+    return this.#subscriptions.serve(subject, caller, {
+      cancel,
+      onHidden() {
+        isFiltered = caller.accessor !== anonymous.accessor;
+      },
+      instances: async (instances) => (instances.length === 0 ? undefined : send(instances, 0)),
+      endOfSnapshot: async (instances, index) => {
+        // The feed's index would tell when a hidden instance has changed.
+        const meta = seesWhole(caller, subject) ? undefined : await this.#filteredMeta(subject, token, cancel);
+        isFiltered ||= meta?.isFiltered === true;
+        isInSnapshot = false;
+        return send(instances, Math.min(index, meta?.index ?? index));
+      },
+      *update(changes, { index }) {
+        for (const { batch, isLast } of batchesOf(changes, replyBytes)) yield send(batch, isLast ? index : 0);
+      },
+    });
+  }
+
+  /** The metadata of the answer that a token gets which may not read everything. */
+  async #filteredMeta(subject: Subject, token: string, cancel: Cancel): Promise<ReadMeta> {
+    const query = queryOf(subject);
+    const options: ReadOptions = { consistency: "stale", token };
+    const request = { key: readKey(query, options, ["index"]), query, options, render: () => ({}), renderLong: skipAll };
+    return (await this.#options.aclStore.readShared(request, { minIndex: 0, wait: 0, cancel })).meta;
+  }
+
+  #subjectOf(args: Fields): Subject {
+    const subject = decodeSubject(args);
+    if (!["", this.#options.datacenter].includes(requestDatacenter(args)))
+      throw rejected("Cannot subscribe to a service in another datacenter: use a blocking query");
+    if (subject.service === "") throw rejected("Must provide service name");
+    return subject;
+  }
+
+  /** A read replica never campaigns, so it keeps the name of a leader that it no longer hears. */
+  #hasLeader(): boolean {
+    const { knownLeader, lastContact } = this.#options.store.meta(0);
+    return knownLeader && lastContact < leaderCheckInterval;
+  }
+
+  #checkLeaderLater(hadLeader: boolean): void {
+    this.#leaderCheck = this.#options.clock.after(leaderCheckInterval, () => {
+      const hasLeader = this.#hasLeader();
+      this.#checkLeaderLater(hasLeader);
+      if (!hadLeader && !hasLeader) this.#subscriptions.endAll("no-leader");
+    });
+  }
+}
+
+function seesWhole({ authorizer }: Caller, subject: Subject): boolean {
+  return seesAll(authorizer, requiredPermissions(queryOf(subject), false));
+}
+
+function* skipAll(items: Iterable<unknown>): Steps<object> {
+  yield* visitAll(items, () => {});
+  return {};
+}

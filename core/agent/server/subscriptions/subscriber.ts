@@ -1,0 +1,144 @@
+/** Sends one client the events of a feed, as fast as it reads them. */
+import type { Ending } from "../../../endpoints/subscribe.ts";
+import { CancelSource } from "../../../time/cancel-source.ts";
+import type { SharedTurns } from "../../../time/turns.ts";
+import { type Cancel, unlessCancelled } from "../../../types/cancel.ts";
+import type { LogIndex } from "../../../types/ids.ts";
+import type { Change, Feed, Update } from "./feed.ts";
+
+/** A client may be behind by so many bytes, besides the next update. All subscribers share them. */
+export const backlogBytesMax: number = 8 * 1024 * 1024;
+/** The instances of a snapshot are written together, up to this size. */
+const writeBytes = 16_384;
+
+/** Writes the events of one subscription in its protocol. */
+export interface EventWriter {
+  /** Aborted when the client has gone. */
+  readonly cancel: Cancel;
+  /** Writes a part of the snapshot. */
+  instances(instances: readonly Change[], index: LogIndex): Promise<void>;
+  /** Writes the last part of the snapshot, which may be empty, and its end. */
+  endOfSnapshot(instances: readonly Change[], index: LogIndex): Promise<void>;
+  /**
+   * Yields after it has begun each write. `changes` is the same array for all subscribers who see
+   * the whole update. `before` is the index of the update before.
+   */
+  update(changes: readonly Change[], at: { readonly before: LogIndex; readonly index: LogIndex }): Iterable<Promise<void>>;
+}
+
+interface SubscriberOptions {
+  readonly turns: SharedTurns;
+  readonly sees: (change: Change) => boolean;
+}
+
+/** Splits changes into batches. Each but the last has at least `bytesMin` bytes. */
+export function* batchesOf(changes: readonly Change[], bytesMin: number): Generator<{ batch: Change[]; isLast: boolean }> {
+  for (let from = 0, to = 0; from < changes.length; from = to) {
+    for (let bytes = 0; to < changes.length && bytes < bytesMin; ) bytes += (changes[to++] as Change).payload.length;
+    yield { batch: changes.slice(from, to), isLast: to === changes.length };
+  }
+}
+
+export class Subscriber {
+  readonly #writer: EventWriter;
+  readonly #feed: Feed;
+  readonly #options: SubscriberOptions;
+  /** Aborted with an `Ending`, or with an error. */
+  readonly #ended = new CancelSource();
+  /** The last update that the client has, or is being sent. */
+  #position: Update;
+  #wake: (() => void) | undefined;
+
+  constructor(writer: EventWriter, feed: Feed, options: SubscriberOptions) {
+    this.#writer = writer;
+    this.#feed = feed;
+    this.#options = options;
+    this.#position = feed.latest;
+  }
+
+  /** Resolves with the reason for its end, or rejects with the error of the feed. */
+  async run(): Promise<Ending> {
+    const feed = this.#feed;
+    feed.subscribers.add(this.#notify);
+    const { cancel } = this.#writer;
+    cancel.addEventListener("abort", () => this.end("cancelled"));
+    if (cancel.aborted) this.end("cancelled");
+    try {
+      while (this.#position.index === 0) await this.#advance();
+      if (this.#ended.aborted) throw this.#ended.reason;
+      await this.#sendSnapshot();
+      for (;;) await this.#sendNext();
+    } catch (reason) {
+      if (reason instanceof Error) throw reason;
+      return reason as Ending;
+    } finally {
+      feed.subscribers.delete(this.#notify);
+      if (feed.subscribers.size === 0) feed.ended.abort("cancelled");
+    }
+  }
+
+  end(reason: Ending | Error): void {
+    this.#ended.abort(reason);
+    this.#wake?.();
+  }
+
+  readonly #notify = (): void => {
+    const { ended, latest } = this.#feed;
+    if (ended.aborted) this.end(ended.reason as Ending | Error);
+    else if (latest.offset - (this.#position.next ?? latest).offset > backlogBytesMax) this.end("too-slow");
+    else this.#wake?.();
+  };
+
+  /**
+   * Goes through the instances while they change, so a slow client holds no copy of them. The
+   * updates of that time follow before the end, at which the client applies everything at once.
+   */
+  async #sendSnapshot(): Promise<void> {
+    const { turns, sees } = this.#options;
+    const writer = this.#writer;
+    const { index } = this.#position;
+    let [part, bytes]: [Change[], number] = [[], 0];
+    for (const instance of this.#feed.instances.values()) {
+      if (sees(instance)) {
+        part.push(instance);
+        bytes += instance.payload.length;
+      }
+      if (bytes < writeBytes && !turns.over) continue;
+      await this.#sent(writer.instances(part, index));
+      [part, bytes] = [[], 0];
+    }
+    const { latest } = this.#feed;
+    if (this.#position !== latest) await this.#sent(writer.instances(part.splice(0), index));
+    while (this.#position !== latest) await this.#sendNext();
+    await this.#sent(writer.endOfSnapshot(part, latest.index));
+  }
+
+  async #sendNext(): Promise<void> {
+    const before = this.#position.index;
+    const { changes, index } = await this.#advance();
+    const seen = changes.filter(this.#options.sees);
+    for (const write of this.#writer.update(seen.length === changes.length ? changes : seen, { before, index }))
+      await this.#sent(write);
+  }
+
+  /** Waits for the next update. Throws the reason for which the subscription has ended. */
+  async #advance(): Promise<Update> {
+    const { turns } = this.#options;
+    while (this.#position.next === undefined && !this.#ended.aborted)
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    if (turns.over) await turns.next();
+    if (this.#ended.aborted) throw this.#ended.reason;
+    this.#position = this.#position.next as Update;
+    return this.#position;
+  }
+
+  /** Waits until the client can take more. Throws like {@link #advance}. */
+  async #sent(write: Promise<void>): Promise<void> {
+    const { turns } = this.#options;
+    await unlessCancelled(write, this.#ended);
+    if (turns.over) await turns.next();
+    if (this.#ended.aborted) throw this.#ended.reason;
+  }
+}

@@ -1,0 +1,89 @@
+/**
+ * Subscriptions to the instances of a service: a snapshot, and then each change. Client agents keep
+ * materialized views with them. Consul's agents subscribe by gRPC (plugins/grpc), and ours by RPC.
+ *
+ *   catalog ──catalog-feeds.ts──► feed.ts ──subscriber.ts──► rpc.ts, or the writer of a plugin
+ *
+ * A client that comes back gets a new snapshot, so a server needs no history.
+ */
+import type { Caller } from "../../../acl/acl.ts";
+import type { AclApi } from "../../../api/acl.ts";
+import type { Catalog } from "../../../catalog/catalog.ts";
+import { foldedKey } from "../../../catalog/tables/table.ts";
+import type { Ending, Subject } from "../../../endpoints/subscribe.ts";
+import type { Clock } from "../../../ports/clock.ts";
+import { SharedTurns } from "../../../time/turns.ts";
+import { CatalogFeeds } from "./catalog-feeds.ts";
+import { type Change, type ChangeEncoding, Feed } from "./feed.ts";
+import { type EventWriter, Subscriber } from "./subscriber.ts";
+
+export interface SubscriptionsOptions {
+  readonly clock: Clock;
+  readonly acl: AclApi;
+  readonly catalog: Catalog;
+  readonly encoding: ChangeEncoding;
+}
+
+/** The subscriptions of one protocol. */
+export class Subscriptions {
+  readonly #options: SubscriptionsOptions;
+  readonly #turns: SharedTurns;
+  readonly #catalogFeeds: CatalogFeeds;
+  readonly #feeds = new Map<string, Feed>();
+
+  constructor(options: SubscriptionsOptions) {
+    this.#options = options;
+    this.#turns = new SharedTurns(options.clock);
+    this.#catalogFeeds = new CatalogFeeds(options.catalog, this.#turns);
+  }
+
+  /** Writes the instances of this server's catalog that `caller` may see, and their changes. */
+  serve(subject: Subject, caller: Caller, writer: EventWriter & { readonly onHidden?: () => void }): Promise<Ending> {
+    const feed = this.#feed(subject, [], (fresh) => this.#catalogFeeds.fill(fresh, subject));
+    const sees = (change: Change): boolean => {
+      const isSeen = isVisible(change, caller, subject);
+      if (!isSeen) writer.onHidden?.();
+      return isSeen;
+    };
+    const subscriber = new Subscriber(writer, feed, { turns: this.#turns, sees });
+    const unwatch = this.#options.acl.watch(caller, () => subscriber.end("permissions-changed"));
+    return subscriber.run().finally(unwatch);
+  }
+
+  /**
+   * Writes all instances that `fill` puts into a feed, and their changes. Subscribers with the same
+   * `origin` share the feed. `fill` runs until the feed ends, and its error ends them all.
+   */
+  serveFrom(
+    subject: Subject,
+    { origin, fill }: { readonly origin: readonly string[]; readonly fill: (feed: Feed, turns: SharedTurns) => Promise<void> },
+    writer: EventWriter,
+  ): Promise<Ending> {
+    const turns = this.#turns;
+    const feed = this.#feed(subject, origin, (fresh) => fill(fresh, turns).catch((error: unknown) => fresh.ended.abort(error)));
+    return new Subscriber(writer, feed, { turns, sees: () => true }).run();
+  }
+
+  /** Ends all subscriptions. */
+  endAll(ending: Ending): void {
+    for (const feed of [...this.#feeds.values()]) feed.ended.abort(ending);
+  }
+
+  /** Finds a feed, or starts one. It ends with its last subscriber. */
+  #feed({ service, isMesh }: Subject, origin: readonly string[], fill: (feed: Feed) => void): Feed {
+    const key = JSON.stringify([foldedKey(service), isMesh, ...origin]);
+    const known = this.#feeds.get(key);
+    if (known !== undefined) return known;
+    const feed = new Feed(this.#options.encoding);
+    this.#feeds.set(key, feed);
+    feed.ended.addEventListener("abort", () => this.#feeds.delete(key));
+    fill(feed);
+    return feed;
+  }
+}
+
+/** Proxies reveal their destination, so its name must be visible, too. */
+function isVisible({ node, service }: Change, { authorizer }: Caller, subject: Subject): boolean {
+  if (subject.isMesh && !authorizer.allows("service", "read", subject.service)) return false;
+  return authorizer.allows("node", "read", node) && authorizer.allows("service", "read", service);
+}

@@ -1,0 +1,117 @@
+/**
+ * Health.Subscribe and Health.ServiceIndex, which Consul lacks. The first carries the events of
+ * Consul's gRPC method `Subscribe` on the connection that a client agent has anyway, and with the
+ * structs of Health.ServiceNodes. So both methods give the same records: Consul's protobuf messages
+ * cannot tell an empty map from none.
+ *
+ *   request ──► reply: a part of the snapshot … ──► reply: its end ──► reply: an update … ──► Ending
+ */
+import type { ReadMeta } from "../api/store.ts";
+import type { QueryOf } from "../catalog/model/queries.ts";
+import type { CheckedInstance } from "../catalog/model/records.ts";
+import { Fields } from "../codec/fields.ts";
+import { Encoded, encode, type Value } from "../codec/msgpack.ts";
+import type { Bytes } from "../types/bytes.ts";
+import type { LogIndex } from "../types/ids.ts";
+import { type Call, readCall } from "./dispatch/method.ts";
+import { decodeQueryMeta, encodeQueryMeta } from "./wire/query-options.ts";
+import { decodeCheckedInstance, encodeCheckedInstance } from "./wire/records.ts";
+import { type Struct, structs } from "./wire/values.ts";
+
+export const subscribeMethod = "Health.Subscribe";
+export const serviceIndexMethod = "Health.ServiceIndex";
+
+/** The subject of a subscription. */
+export interface Subject {
+  readonly service: string;
+  /** Its proxies, native instances and terminating gateways, in place of its own instances. */
+  readonly isMesh: boolean;
+}
+
+export interface InstanceName {
+  readonly node: string;
+  readonly id: string;
+  readonly service: string;
+}
+
+/** The reason why a subscription has ended. */
+export type Ending = "cancelled" | "replaced" | "permissions-changed" | "too-slow" | "no-leader";
+
+/** One reply of a subscription. A client must not show its changes before a reply has an index. */
+export interface Events {
+  readonly changes: readonly (CheckedInstance | InstanceName)[];
+  /** The index of the service after these changes. 0 if more of them follow. */
+  readonly index: LogIndex;
+  /** True once the server has left out an instance that the token may not read. */
+  readonly isFiltered: boolean;
+  /** Identifies the permissions of the token. They are the same in all replies. */
+  readonly permissions: string;
+}
+
+export interface ServiceIndex {
+  readonly meta: ReadMeta;
+  /** As in {@link Events}. */
+  readonly permissions: string;
+}
+
+export function queryOf({ service, isMesh }: Subject): QueryOf<"checkedInstances"> {
+  return { kind: "checkedInstances", service, passingOnly: false, ...(isMesh && { through: "connect" }) };
+}
+
+export function encodeSubject({ service, isMesh }: Subject): Struct {
+  return { ServiceName: service, Connect: isMesh };
+}
+
+export function decodeSubject(args: Fields): Subject {
+  return { service: args.text("ServiceName"), isMesh: args.flag("Connect") };
+}
+
+export function encodeRegistration(instance: CheckedInstance): Bytes {
+  return encode(encodeCheckedInstance(instance));
+}
+
+export function encodeRemoval({ node, id, service }: InstanceName): Bytes {
+  return encode({ Deregister: true, Node: node, ServiceID: id, ServiceName: service });
+}
+
+/** `changes` come from {@link encodeRegistration} and {@link encodeRemoval}. */
+export function encodeEvents(changes: readonly { readonly payload: Bytes }[], state: Omit<Events, "changes">): Struct {
+  return {
+    Changes: changes.map(({ payload }) => new Encoded([payload])),
+    Index: state.index,
+    ResultsFilteredByACLs: state.isFiltered,
+    Permissions: state.permissions,
+  };
+}
+
+export function encodeEnding(ending: Ending): Struct {
+  return { Ending: ending };
+}
+
+/** An ending that this release does not know is returned as it is. Throws `Malformed`. */
+export function decodeEvents(reply: Value): Events | Ending {
+  const fields = new Fields(reply);
+  if (fields.has("Ending")) return fields.text("Ending") as Ending;
+  return {
+    changes: structs(fields, "Changes").map((change) =>
+      change.flag("Deregister")
+        ? { node: change.text("Node"), id: change.text("ServiceID"), service: change.text("ServiceName") }
+        : decodeCheckedInstance(change),
+    ),
+    index: fields.unsigned("Index"),
+    isFiltered: fields.flag("ResultsFilteredByACLs"),
+    permissions: fields.text("Permissions"),
+  };
+}
+
+export function encodeServiceIndex({ meta, permissions }: ServiceIndex): Struct {
+  return { ...encodeQueryMeta(meta), Permissions: permissions };
+}
+
+/** Asks for the metadata that Health.ServiceNodes would give, without the instances. */
+export function serviceIndexCall(subject: Subject): Call<ServiceIndex> {
+  return readCall(serviceIndexMethod, encodeSubject(subject), (reply) => {
+    const fields = new Fields(reply);
+    return { meta: decodeQueryMeta(fields), permissions: fields.text("Permissions") };
+  });
+}

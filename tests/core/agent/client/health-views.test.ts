@@ -1,0 +1,243 @@
+/** Materialized views and one server's handlers. tests/sim/views.test.ts adds faults and ACLs. */
+import { withoutAcls } from "../../../../core/api/acl.ts";
+import type { Consistency, Shared } from "../../../../core/api/store.ts";
+import { HealthViews, type HealthViewsOptions } from "../../../../core/agent/client/health-views.ts";
+import { subscribeHandlers } from "../../../../core/agent/server/subscriptions/rpc.ts";
+import { Catalog } from "../../../../core/catalog/catalog.ts";
+import type { Command } from "../../../../core/catalog/model/commands.ts";
+import type { QueryOf } from "../../../../core/catalog/model/queries.ts";
+import type { CheckedInstance } from "../../../../core/catalog/model/records.ts";
+import { Fields } from "../../../../core/codec/fields.ts";
+import { decode, type Encodable, encode } from "../../../../core/codec/msgpack.ts";
+import { argsOf } from "../../../../core/endpoints/dispatch/method.ts";
+import { encodeCheckedInstance } from "../../../../core/endpoints/wire/records.ts";
+import type { RpcCall } from "../../../../core/rpc/server.ts";
+import { CancelSource } from "../../../../core/time/cancel-source.ts";
+import { AgentError } from "../../../../core/types/errors.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+import { fc } from "../../../support/property.ts";
+import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
+import { anyCommand, anyGatewayCommand, register } from "../../catalog/random-commands.ts";
+
+type Query = Partial<QueryOf<"checkedInstances">>;
+type Answer = Shared<{ readonly instances: readonly CheckedInstance[] }>;
+
+function clientWith({ limits, error }: Pick<HealthViewsOptions, "limits"> & { error?: AgentError } = {}) {
+  const catalog = new Catalog();
+  const clock = new VirtualClock();
+  const meta = (index: number) => ({ index, knownLeader: true, lastContact: 0 });
+  const store = { fresh: async () => {}, meta };
+  const aclStore = { readShared: () => assert.fail("without ACLs, nothing is hidden") };
+  const handlers = new Map(subscribeHandlers({ clock, acl: withoutAcls, catalog, store, aclStore, datacenter: "dc1" }));
+  const sent = { calls: [] as string[], bytes: 0, streams: 0 };
+  const overWire = (body: Encodable) => {
+    const bytes = encode(body);
+    sent.bytes += bytes.length;
+    return decode(bytes);
+  };
+  const serve = async (method: string, args: Encodable, call: Partial<RpcCall>) => {
+    sent.calls.push(method);
+    if (error !== undefined) throw error;
+    const from = { host: "10.0.0.2", port: 1 };
+    const handler = handlers.get(method) ?? assert.fail(method);
+    return overWire(await handler(new Fields(overWire(args)), { method, from, cancel: new CancelSource(), ...call }));
+  };
+  const views = new HealthViews({
+    clock,
+    random: constantRandom(),
+    config: () => ({ datacenter: "dc1", defaultQueryTime: 600_000, maxQueryTime: 600_000 }),
+    isEnabled: () => true,
+    ...(limits && { limits }),
+    call: async (call, options) => call.result(await serve(call.method, argsOf(call, { ...options, datacenter: "dc1" }), {})),
+    calls: {
+      stream({ method, args, cancel }, take) {
+        sent.streams++;
+        const ended = serve(method, args, { cancel, push: async (body) => void (await take(overWire(body))) });
+        return { server: "s1", ended: ended.finally(() => sent.streams--).then(async (last) => void (await take(last))) };
+      },
+    },
+    async ask({ query, render }, { minIndex }) {
+      sent.calls.push(`Health.ServiceNodes ${minIndex}`);
+      const { index, answer } = catalog.evaluate(query);
+      return { meta: meta(index), rendered: render(answer, meta(index)) };
+    },
+  });
+  const settled = async (): Promise<void> => {
+    await settle();
+    await clock.advance(0);
+  };
+  const start = (
+    query: Query,
+    consistency: Consistency,
+    more: { minIndex?: number; keepsView?: true; datacenter?: string } = {},
+  ) => {
+    const { minIndex = 0, keepsView, datacenter = "" } = more;
+    const request = {
+      key: JSON.stringify([query, consistency]),
+      query: { kind: "checkedInstances", service: "web", passingOnly: false, ...query } as const,
+      options: { consistency, datacenter },
+      render: (instances: unknown) => ({ instances }),
+      ...(keepsView && { keepsView }),
+    };
+    return views.read(request, { minIndex, wait: 0 }) as Promise<Answer> | undefined;
+  };
+  return {
+    catalog,
+    clock,
+    views,
+    sent,
+    start,
+    settled,
+    async apply(...commands: readonly Command[]): Promise<void> {
+      for (const command of commands) catalog.apply(catalog.lastIndex + 1, command);
+      catalog.watches.flush();
+      await settled();
+    },
+    /** Asks as DNS does. */
+    async lookUp(query: Query = {}): Promise<Answer | undefined> {
+      const answer = start(query, "stale", { keepsView: true });
+      await settled();
+      return answer;
+    },
+  };
+}
+
+const instancesOf = (service: string, count: number): Command[] =>
+  Array.from({ length: count }, (_, at) => register(`n${1000 + at}`, { id: service, service }));
+
+describe("a materialized view", () => {
+  it("answers each query as the catalog does, with its order and its index, after any commands", async () => {
+    const selections: Query[] = [
+      {},
+      { passingOnly: true },
+      { tags: ["X"] },
+      { nodeMeta: { rack: "1" } },
+      { filter: "Service.Port == 2" },
+      { through: "connect" },
+    ];
+    const commands = fc.array(fc.oneof(anyCommand, anyCommand, anyGatewayCommand), { maxLength: 40, size: "max" });
+    const property = fc.asyncProperty(commands, async (all) => {
+      const client = clientWith();
+      for (const command of all) {
+        await client.apply(command);
+        const answers = selections.map((query) => client.start(query, "stale", { keepsView: true }));
+        await client.settled();
+        for (const [at, selection] of selections.entries()) {
+          const query = { kind: "checkedInstances", service: "web", passingOnly: false, ...selection } as const;
+          const expected = client.catalog.evaluate<"checkedInstances">(query);
+          const { meta, rendered } = (await answers[at]) as Answer;
+          assert.deepEqual(rendered.instances.map(encodeCheckedInstance), expected.answer.map(encodeCheckedInstance));
+          if (at === 0) assert.equal(meta.index, expected.index);
+        }
+      }
+    });
+    await fc.assert(property, { numRuns: 30 });
+  });
+
+  it("gets the same bytes for a change whatever the size of the service, and keeps the other instances", async () => {
+    const bytesOfChange = async (count: number): Promise<number> => {
+      const client = clientWith();
+      await client.apply(...instancesOf("other", 1000 - count), ...instancesOf("web", count));
+      const before = (await client.lookUp()) as Answer;
+      const watcher = client.start({}, "stale", { minIndex: before.meta.index });
+      client.sent.bytes = 0;
+      await client.apply(register("n1000", { port: 81 }));
+      const { instances } = ((await watcher) as Answer).rendered;
+      assert.equal(instances[0]?.service.port, 81);
+      assert.ok(instances.slice(1).every((instance, at) => instance === before.rendered.instances[at + 1]));
+      assert.deepEqual(client.sent.calls, ["Health.Subscribe"]);
+      return client.sent.bytes;
+    };
+    assert.equal(await bytesOfChange(500), await bytesOfChange(3));
+  });
+
+  it("answers a read with the default consistency only after a server has confirmed its index", async () => {
+    const client = clientWith();
+    await client.apply(register("n1", {}));
+    await client.lookUp();
+    client.catalog.apply(client.catalog.lastIndex + 1, register("n2", {}));
+    const answer = client.start({}, "default");
+    await client.settled();
+    assert.equal((await answer)?.rendered.instances.length, 2);
+    assert.deepEqual(client.sent.calls, ["Health.Subscribe", "Health.ServiceIndex"]);
+  });
+
+  it("leaves consistent reads, other datacenters and queries that need other tables to the servers", async () => {
+    const client = clientWith();
+    await client.apply(register("n1", {}));
+    await client.lookUp();
+    assert.equal(client.start({}, "consistent", { minIndex: 1 }), undefined);
+    assert.equal(client.start({}, "stale", { minIndex: 1, datacenter: "dc2" }), undefined);
+    for (const query of [{ near: "n1" }, { mergesDefaults: true }, { through: "ingress" }] as const)
+      assert.equal(client.start(query, "stale", { minIndex: 1 }), undefined);
+  });
+
+  it("is not started by a single read, and not kept for a name without instances", async () => {
+    const client = clientWith();
+    assert.equal(client.start({}, "stale"), undefined);
+    assert.deepEqual((await client.lookUp())?.rendered.instances, []);
+    await client.settled();
+    assert.deepEqual([client.views.counts.views, client.sent.streams], [0, 0]);
+  });
+
+  it("ends after five minutes without readers, and leaves no timer on either side", async () => {
+    const client = clientWith();
+    await client.apply(register("n1", {}));
+    await client.lookUp();
+    await client.clock.advance(299_000);
+    assert.equal(client.sent.streams, 1);
+    await client.clock.advance(1000);
+    assert.deepEqual(
+      [client.views.counts, client.sent.streams, client.clock.pending],
+      [{ views: 0, bytes: 0, waiters: 0 }, 0, 0],
+    );
+  });
+
+  it("hands its watchers to a server when gossip reports its own as failed", async () => {
+    const client = clientWith();
+    await client.apply(register("n1", {}));
+    const watcher = client.start({}, "stale", { minIndex: 7 });
+    await client.settled();
+    client.views.serverFailed("s1");
+    await watcher;
+    assert.deepEqual(client.sent.calls, ["Health.Subscribe", "Health.ServiceNodes 7"]);
+  });
+});
+
+describe("the views of a client agent", () => {
+  it("make room by ending the least recently used one, but never one with a watcher", async () => {
+    const client = clientWith({ limits: { viewsMax: 2, bytesMax: 1e6 } });
+    await client.apply(...["a", "b", "c"].flatMap((service) => instancesOf(service, 1)));
+    for (const service of ["a", "b", "a", "c", "a"]) {
+      await client.lookUp({ service });
+      await client.clock.advance(1);
+    }
+    assert.equal(client.sent.calls.length, 3);
+    for (const service of ["a", "c"]) void client.start({ service }, "stale", { minIndex: 99 });
+    await client.settled();
+    assert.equal(await client.lookUp({ service: "b" }), undefined);
+  });
+
+  it("leave a service to the servers that does not fit into their memory", async () => {
+    const client = clientWith({ limits: { viewsMax: 2, bytesMax: 10_000 } });
+    await client.apply(...instancesOf("web", 100));
+    assert.equal((await client.lookUp())?.rendered.instances.length, 100);
+    assert.deepEqual(client.views.counts, { views: 0, bytes: 0, waiters: 0 });
+    assert.equal(await client.lookUp(), undefined);
+  });
+
+  it("do not ask a server that lacks the method again for five minutes", async () => {
+    const client = clientWith({ error: new AgentError("unknown-method", { message: "rpc: can't find method" }) });
+    await client.lookUp();
+    await client.clock.advance(299_000);
+    assert.equal(await client.lookUp(), undefined);
+    await client.clock.advance(1000);
+    assert.notEqual(await client.lookUp(), undefined);
+  });
+
+  it("go on after one token was denied", async () => {
+    const client = clientWith({ error: new AgentError("permission-denied", { message: "ACL not found" }) });
+    await client.lookUp();
+    assert.notEqual(await client.lookUp(), undefined);
+  });
+});

@@ -1,0 +1,11 @@
+/** Errors planted in materialized views. A wrong or an old answer at the client shows each. */
+import { load, viewMutations } from "./mutants.ts";
+import { directory, found } from "./mutation-table.ts";
+import type { huntViews } from "./view-swarm.ts";
+
+const seeds = 40;
+
+found("an error planted in a client agent's views is found", viewMutations, seeds, async (mutation) => {
+  const module = (await load(mutation, "tests/sim/view-swarm.ts", directory)) as { readonly huntViews: typeof huntViews };
+  return module.huntViews(seeds);
+});
