@@ -383,7 +383,7 @@ export const defaultLimits: RaftLimits = {
   entryBytesMax: 16 * 1024 * 1024,
   writeBytesMax: 16 * 1024 * 1024,
   readsMax: 65_536,
-  applyBytesMax: 4 * 1024 * 1024,
+  applyBytesMax: 64 * 1024,
   snapshotThreshold: 16_384,
   snapshotInterval: 0,
   snapshotBytesMin: 16 * 1024 * 1024,

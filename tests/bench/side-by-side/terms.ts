@@ -56,7 +56,7 @@ export async function startServer({ command }: Terms, folder: string = temporary
   const role = ["-server", "-bootstrap", "-node=alone", "-bind=127.0.0.1", `-data-dir=${join(folder, "data")}`];
   const agent = await RunningAgent.start({
     command,
-    args: [...role, `-hcl=performance { raft_multiplier = 1 } ${settings}`, ...(hcl === "" ? [] : [`-hcl=${hcl}`])],
+    args: [...role, `-hcl=performance { raft_multiplier = 1 } ${settings} ${hcl}`],
     ready: /Consul agent running!/,
   });
   await firstWrite(agent.ports.http);

@@ -61,6 +61,19 @@ describe("a Raft driver that is alone", () => {
     await driver.stop();
   });
 
+  it("applies large entries a few at a time, so that it can end a turn between them", async () => {
+    const counts: number[] = [];
+    const apply = (entries: readonly unknown[]) => {
+      counts.push(entries.length);
+      return entries;
+    };
+    const { driver } = await openSingle({ driver: { apply } });
+    await settle();
+    await Promise.all(Array.from({ length: 20 }, () => driver.propose(new Uint8Array(30_000))));
+    assert.ok(Math.max(...counts) <= 3, String(counts));
+    await driver.stop();
+  });
+
   it("writes what was proposed while a write was out as one batch", async () => {
     const store = new SlowStore();
     const { driver } = await openSingle({ store });
