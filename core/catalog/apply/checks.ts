@@ -4,6 +4,7 @@ import type { CheckFields, CheckRecord, LeaderTime } from "../model/records.ts";
 import { sameCheck } from "../model/equal.ts";
 import { markCheck } from "../tables/invalidation.ts";
 import { missingNode, missingService, CommandRejected } from "../model/command-rejected.ts";
+import { shareCheckFields } from "../model/shared-fields.ts";
 import { endSessionsOfCheck } from "./sessions.ts";
 import { foldedKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
@@ -43,6 +44,7 @@ export function putCheck(tables: Tables, index: LogIndex, node: string, fields: 
   // on this critical check.
   if (check.status === "critical") endSessionsOfCheck(tables, index, node, check.checkId, now);
   if (before !== undefined && sameCheck(before, check)) return;
+  shareCheckFields(check, service);
   tables.checks.put(check);
   const isOutput = before?.status === check.status && sameCheck({ ...before, output: check.output }, check);
   tables.note({ kind: isOutput ? "output" : "check", before, after: check });

@@ -5,6 +5,7 @@ import { sameService } from "../model/equal.ts";
 import { markService } from "../tables/invalidation.ts";
 import type { LeaderTime, ServiceFields, ServiceRecord } from "../model/records.ts";
 import { missingNode, CommandRejected } from "../model/command-rejected.ts";
+import { shareServiceFields } from "../model/shared-fields.ts";
 import { foldedKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { metaFault } from "../model/validate-service.ts";
@@ -12,7 +13,8 @@ import { topics } from "../tables/watch.ts";
 
 /** Registers or updates a service. The same registration again changes nothing. */
 export function putService(tables: Tables, index: LogIndex, node: string, fields: ServiceFields): void {
-  if (tables.nodes.get(foldedKey(node)) === undefined) throw new CommandRejected(missingNode);
+  const host = tables.nodes.get(foldedKey(node));
+  if (host === undefined) throw new CommandRejected(missingNode);
   const fault = metaFault(fields.meta);
   if (fault !== undefined)
     throw new CommandRejected(`Invalid Service Meta for node ${node} and serviceID ${fields.id}: ${fault}`);
@@ -41,6 +43,7 @@ export function putService(tables: Tables, index: LogIndex, node: string, fields
     createIndex: before?.createIndex ?? index,
     modifyIndex: index,
   };
+  shareServiceFields(service, host);
   tables.services.put(service);
   tables.note({ kind: "service", before, after: service });
   if (before !== undefined && before.service.toLowerCase() !== service.service.toLowerCase()) afterLoss(tables, before, index);

@@ -26,10 +26,11 @@ import type { Effect, HistoryRule } from "../model/changes.ts";
 import type { CaRecord } from "../model/ca-records.ts";
 import { completeCa } from "../apply/connect-ca.ts";
 import { isEnabledBy, longestFirst } from "../tables/kv-history.ts";
-import type { CheckRecord, KvRecord, SessionRecord } from "../model/records.ts";
+import type { CheckRecord, KvRecord, ServiceRecord, SessionRecord } from "../model/records.ts";
 import { checksOf } from "../apply/sessions.ts";
 import { shared } from "./sharing.ts";
 import { foldedKey } from "../tables/table.ts";
+import { shareCheckFields, shareServiceFields } from "../model/shared-fields.ts";
 import { sizeOf } from "../model/size.ts";
 import { faultOf } from "./rows.ts";
 import type { Tables } from "../tables/tables.ts";
@@ -425,9 +426,14 @@ export class SnapshotReader {
   }
 
   #shared<Row>(table: (typeof plainTables)[number], row: Row): Row {
-    if (table === "checks") {
+    if (table === "services") {
+      const service = row as ServiceRecord;
+      shareServiceFields(service, this.#tables.nodes.get(foldedKey(service.node)));
+    } else if (table === "checks") {
       const check = row as { -readonly [Field in keyof CheckRecord]: CheckRecord[Field] };
-      check.serviceTags = shared(check.serviceTags, this.#tables.services.get(foldedKey(check.node, check.serviceId))?.tags);
+      const service = this.#tables.services.get(foldedKey(check.node, check.serviceId));
+      check.serviceTags = shared(check.serviceTags, service?.tags);
+      shareCheckFields(check, service);
     }
     return shared(row, this.#replaced?.[table].held(row as never));
   }
