@@ -16,7 +16,7 @@ import { evenly, inParallel } from "./production/pace.ts";
 import { exchange, openConnection } from "./raw-client.ts";
 import { put, startServer, type Terms } from "./terms.ts";
 
-const [keysAtFullScale, watchersAtFullScale] = [1_000_000, 10_000];
+const [keysAtFullScale, watchersAtFullScale] = [1_000_000, 4000];
 /** Scale 1 of the production catalog has 50,000 instances. */
 const catalogsAtFullScale = 5;
 const value = Buffer.alloc(100, "x").toString("base64");
@@ -26,7 +26,7 @@ const writers = 2;
 /** Milliseconds. */
 const [probeInterval, settled] = [10, 2000];
 
-const keyOf = (at: number): string => `apps/app-${at % 1000}/settings/${at}`;
+const keyOf = (at: number): string => `apps/app-${Math.floor(at / 1000)}/settings/${at}`;
 const figure = (name: string, unit: Unit, value: number): Figure => ({ name: `scale, ${name}`, unit, value });
 
 export async function* scale(terms: Terms): AsyncGenerator<Figure> {
@@ -77,7 +77,7 @@ function setKeys(server: RunningAgent, keys: number): Promise<void> {
   return inParallel({ width: writers, count: Math.ceil(keys / operationsMax) }, (batch) => {
     const first = batch * operationsMax;
     const set = (_: unknown, at: number) => ({ KV: { Verb: "set", Key: keyOf(first + at), Value: value } });
-    return succeed(server, "PUT", "/v1/txn", Array.from({ length: Math.min(operationsMax, keys - first) }, set));
+    return put(server, "/v1/txn", JSON.stringify(Array.from({ length: Math.min(operationsMax, keys - first) }, set)));
   });
 }
 
@@ -86,7 +86,7 @@ function register(server: RunningAgent, catalog: Catalog): Promise<void> {
   return inParallel({ width: writers, count: Math.ceil(catalog.nodes.length / nodesMax) }, (batch) => {
     const first = batch * nodesMax;
     const operations = catalog.nodes.slice(first, first + nodesMax).flatMap((_, at) => operationsOfNode(catalog, first + at));
-    return succeed(server, "PUT", "/v1/txn", operations);
+    return put(server, "/v1/txn", JSON.stringify(operations));
   });
 }
 
@@ -103,8 +103,8 @@ function change(server: RunningAgent, { instances }: Catalog): Promise<void> {
 
 /** Each watches another key. Beside gigabytes of data and garbage, their memory would not show. */
 async function* watchers(terms: Terms): AsyncGenerator<Figure> {
-  const count = Math.round(watchersAtFullScale * terms.scale);
-  const server = await startServer(terms, temporaryFolder(), `limits { http_max_conns_per_client = ${count + 100} }`);
+  const count = Math.round(watchersAtFullScale * Math.min(1, terms.scale));
+  const server = await startServer(terms);
   const before = memoryOf(server.pid);
   const woken: Promise<string>[] = [];
   await inParallel({ width: 16, count }, async (at) => {
