@@ -139,9 +139,9 @@ export function textMapOf(value: Value, name: string): Record<string, string> {
   return Object.fromEntries(entriesOf(value, name, textOrEmpty));
 }
 
-/** Reads a map of text to lists of text. */
-export function textListsOf(value: Value, name: string): ReadonlyMap<string, string[]> {
-  return new Map(entriesOf(value, name, textsOf));
+/** Reads the entries of a map of text to lists of text, in the order in which they were written. */
+export function textListsOf(value: Value, name: string): readonly (readonly [string, readonly string[]])[] {
+  return entriesOf(value, name, textsOf);
 }
 
 function entriesOf<Item>(value: Value, name: string, read: (item: TextOrValue, name: string) => Item): [string, Item][] {
@@ -154,10 +154,10 @@ function entriesOf<Item>(value: Value, name: string, read: (item: TextOrValue, n
   return entries;
 }
 
-function textsOf(value: TextOrValue | undefined, name: string): string[] {
+function textsOf(value: TextOrValue | undefined, name: string): readonly string[] {
   if (value === undefined || value === null) return [];
   if (!Array.isArray(value)) throw new Malformed(`${name} is not a list`);
-  return value.map((item) => textOrEmpty(item, name));
+  return typeof value[0] === "string" ? value : value.map((item) => textOrEmpty(item, name));
 }
 
 function textOrEmpty(value: TextOrValue | undefined, name: string): string {

@@ -627,10 +627,10 @@ class Reader {
 
   /** Reads a list that `#skipRawList` has accepted. */
   texts(): string[] {
-    const texts: string[] = [];
-    for (let left = this.#listLength(); left > 0; left--) {
+    const texts: string[] = new Array(this.#listLength());
+    for (let index = 0; index < texts.length; index++) {
       const length = this.#rawLength();
-      texts.push(textIn(this.#bytes, this.#take(length), length));
+      texts[index] = textIn(this.#bytes, this.#take(length), length);
     }
     return texts;
   }

@@ -168,11 +168,18 @@ function decodeNodeMeta(fields: Fields, datacenter: string): Pick<Selection, "no
 }
 
 function decodeServiceTags(tagsOf: Value): readonly ItemOf<"services">[] {
-  return Array.from(textListsOf(tagsOf, "Services"), ([service, tags]) => ({ service, tags: tags.sort(compareAsUtf8) }));
+  return textListsOf(tagsOf, "Services").map(([service, tags]) => ({ service, tags: inOrder(tags, compareAsUtf8) }));
 }
 
 function byName(found: readonly ItemOf<"services">[]): readonly ItemOf<"services">[] {
-  return [...found].sort((left, right) => compareAsUtf8(left.service, right.service));
+  return inOrder(found, (left, right) => compareAsUtf8(left.service, right.service));
+}
+
+/** Our servers send sorted lists, and to check that costs less than half of sorting them again. */
+function inOrder<Item>(items: readonly Item[], compare: (left: Item, right: Item) => number): readonly Item[] {
+  for (let at = 1; at < items.length; at++)
+    if (compare(items[at - 1] as Item, items[at] as Item) > 0) return [...items].sort(compare);
+  return items;
 }
 
 // ---- Instances of a service

@@ -8,7 +8,6 @@ import { type Bytes, compareBytes, toBase64, utf8 } from "../types/bytes.ts";
 import { wellFormed } from "./text.ts";
 
 const needsEscape = /["\\<>&\u0000-\u001f\u2028\u2029\ud800-\udfff]/;
-const hasEscapes = /[\\<>&\u2028\u2029]/;
 const escapes = /["\\<>&\u0000-\u001f\u2028\u2029]/g;
 
 /** A JSON string with its quotes. */
@@ -164,9 +163,8 @@ export function* listParts<Item>(
 }
 
 export function jsonStrings(items: readonly string[]): string {
-  // The engine writes a list as one flat string, and like Go as long as nothing needs an escape.
-  const json = JSON.stringify(items);
-  return hasEscapes.test(json) ? jsonArray(items, jsonString) : json;
+  // One test and one flat string make less garbage than a test and a concatenation for each item.
+  return items.length === 0 || needsEscape.test(items.join("")) ? jsonArray(items, jsonString) : `["${items.join('","')}"]`;
 }
 
 /** A map of strings, keys sorted by bytes. */
