@@ -106,6 +106,13 @@ export function encode(value: Encodable, options?: EncodeOptions): Bytes {
   return writer.finish();
 }
 
+/** Encodes values one after the other. */
+export function encodeAll(...values: readonly Encodable[]): Bytes {
+  const writer = new Writer(false);
+  for (const value of values) writer.value(value, 0);
+  return writer.finish();
+}
+
 /**
  * Encodes values one after the other, into pieces to be sent in turn. Large pieces of an
  * {@link Encoded} value are not copied.
@@ -197,6 +204,14 @@ export function decodeAll(bytes: Bytes): readonly Value[] {
   const values: Value[] = [];
   while (reader.at < bytes.length) values.push(reader.value(0));
   return values;
+}
+
+/** Like {@link decodeAll}, for keys and values in turn. Each pair becomes a map with one entry. */
+export function decodeEntries(bytes: Bytes): readonly Value[] {
+  const reader = new Reader(bytes, 0, valuesMin + Math.floor(bytes.length / bytesPerValue));
+  const entries: Value[] = [];
+  while (reader.at < bytes.length) entries.push(reader.map(1, 0));
+  return entries;
 }
 
 /** Decodes the value that starts at `from`, and returns where it ends. Throws `Malformed`. */
@@ -553,7 +568,7 @@ class Reader {
     if (length !== notRaw) return this.#raw(length);
     const code = this.#unsigned(1);
     if (code < 0x80) return code;
-    if (code < 0x90) return this.#map(code & 15, depth);
+    if (code < 0x90) return this.map(code & 15, depth);
     if (code < 0xa0) return this.#array(code & 15, depth);
     if (code >= 0xe0) return code - 0x100;
     switch (code) {
@@ -588,9 +603,9 @@ class Reader {
       case 0xdd:
         return this.#array(this.#unsigned(4), depth);
       case 0xde:
-        return this.#map(this.#unsigned(2), depth);
+        return this.map(this.#unsigned(2), depth);
       case 0xdf:
-        return this.#map(this.#unsigned(4), depth);
+        return this.map(this.#unsigned(4), depth);
       default:
         return this.#extension(code);
     }
@@ -606,7 +621,7 @@ class Reader {
     return items;
   }
 
-  #map(length: number, depth: number): Value {
+  map(length: number, depth: number): Value {
     if (length * 2 > this.#bytes.length - this.at) throw new Malformed("map longer than its input");
     this.#expect(length * 2);
     if (length > 0 && depth >= depthMax) throw new Malformed("nested too deep");

@@ -1,6 +1,7 @@
 /** Reads bytes and MessagePack values from a connection while they arrive. */
 import { type Bytes, emptyBytes } from "../types/bytes.ts";
-import { decode, decodeAll, type DecodeLimits, Encoded, Malformed, type Value } from "./msgpack.ts";
+import { assert } from "../types/errors.ts";
+import { decode, decodeAll, decodeEntries, type DecodeLimits, Encoded, Malformed, type Value } from "./msgpack.ts";
 
 /** The reading half of a connection. `read` returns the next bytes, or undefined at the end. */
 export interface ByteSource {
@@ -39,6 +40,8 @@ export class ValueReader {
   #start = 0;
   #end = 0;
   #taken = 0;
+  /** The length of the next value, if it has been measured. */
+  #measured: number | undefined;
 
   constructor(source: ByteSource) {
     this.#source = source;
@@ -54,15 +57,31 @@ export class ValueReader {
     return this.#end > this.#start;
   }
 
+  /** Number of bytes that have arrived and were not read yet. */
+  get arrived(): number {
+    return this.#end - this.#start;
+  }
+
+  /** Waits until `length` bytes have arrived. False if the source ends before. */
+  async fill(length: number): Promise<boolean> {
+    while (this.#end - this.#start < length) if (!this.#add(await this.#source.read())) return false;
+    return true;
+  }
+
+  /** The next `length` bytes, which must have arrived. */
+  take(length: number): Bytes {
+    assert(length <= this.arrived, "only bytes that have arrived are taken");
+    return this.#cut(length);
+  }
+
   /** The next byte; undefined at a clean end. */
   async byte(): Promise<number | undefined> {
-    if (!(await this.#have(1))) return undefined;
-    return this.#buffer[this.#start++];
+    return (await this.fill(1)) ? this.#cut(1)[0] : undefined;
   }
 
   /** The next `length` bytes. Throws `Malformed` when the source ends before. */
   async exactly(length: number): Promise<Bytes> {
-    if (!(await this.#have(length))) throw new Malformed("connection ended within a message");
+    if (!(await this.fill(length))) throw new Malformed("connection ended within a message");
     return this.#cut(length);
   }
 
@@ -83,7 +102,9 @@ export class ValueReader {
    * for broken input.
    */
   async measure(bytesMax: number, charge?: ValueLimits["charge"]): Promise<number | undefined> {
-    if (!(await this.#have(1))) return undefined;
+    while (!this.hasMore) if (!this.#add(await this.#source.read())) return undefined;
+    if (this.#measured !== undefined && charge === undefined)
+      return this.#measured > bytesMax ? Number.POSITIVE_INFINITY : this.#measured;
     const scan = new Scan();
     let charged = 0;
     for (;;) {
@@ -92,8 +113,11 @@ export class ValueReader {
       const arrived = Math.min(scan.at, this.#end - this.#start);
       charge?.(arrived - charged);
       charged = arrived;
-      if (isWhole) return scan.at;
-      if (!(await this.#more())) throw new Malformed("connection ended within a value");
+      if (isWhole) {
+        this.#measured = scan.at;
+        return scan.at;
+      }
+      if (!this.#add(await this.#source.read())) throw new Malformed("connection ended within a value");
     }
   }
 
@@ -102,17 +126,29 @@ export class ValueReader {
    * `Malformed` as {@link value} does, and also when the source has ended.
    */
   async values(countMax: number, bytesMax: number): Promise<readonly Value[]> {
-    const first = await this.measure(bytesMax);
-    if (first === undefined) throw new Malformed("connection ended within a list");
-    if (first > bytesMax) throw new Malformed(`value is larger than ${bytesMax} bytes`);
-    let length: number = first;
+    return decodeAll(await this.#several(1, countMax, bytesMax));
+  }
+
+  /** Like {@link values}, within a map. Each entry comes as a map of its own. */
+  async entries(countMax: number, bytesMax: number): Promise<readonly Value[]> {
+    return decodeEntries(await this.#several(2, countMax, bytesMax));
+  }
+
+  /** Cuts off items that consist of `values` values each. */
+  async #several(values: number, countMax: number, bytesMax: number): Promise<Bytes> {
+    const first = new Scan(0, values);
+    while (!first.advance(this.#buffer.subarray(this.#start, this.#end), bytesMax)) {
+      if (first.lengthMin > bytesMax) throw new Malformed(`value is larger than ${bytesMax} bytes`);
+      if (!this.#add(await this.#source.read())) throw new Malformed("connection ended within a list");
+    }
+    let length = first.at;
     const arrived = this.#buffer.subarray(this.#start, this.#end);
     for (let count = 1; count < countMax; count++) {
-      const scan = new Scan(length);
+      const scan = new Scan(length, values);
       if (!scan.advance(arrived, arrived.length)) break;
       length = scan.at;
     }
-    return decodeAll(this.#cut(length));
+    return this.#cut(length);
   }
 
   /**
@@ -130,7 +166,7 @@ export class ValueReader {
       if (isWhole) return new Encoded(pieces);
       scan.at -= arrived;
       left -= arrived;
-      if (!(await this.#more())) throw new Malformed("connection ended within a value");
+      if (!this.#add(await this.#source.read())) throw new Malformed("connection ended within a value");
     }
   }
 
@@ -154,13 +190,8 @@ export class ValueReader {
     return this.#source.read();
   }
 
-  async #have(length: number): Promise<boolean> {
-    while (this.#end - this.#start < length) if (!(await this.#more())) return false;
-    return true;
-  }
-
-  async #more(): Promise<boolean> {
-    const chunk = await this.#source.read();
+  /** False at the end of the source. */
+  #add(chunk: Bytes | undefined): boolean {
     if (chunk === undefined) return false;
     const held = this.#end - this.#start;
     if (held === 0) {
@@ -192,6 +223,7 @@ export class ValueReader {
     const part = isLarge ? this.#buffer.subarray(start, end) : this.#buffer.slice(start, end);
     this.#start = end;
     this.#taken += length;
+    this.#measured = undefined;
     if (end === this.#end) {
       this.#buffer = emptyBytes;
       this.#start = 0;
@@ -205,9 +237,10 @@ export class ValueReader {
 class Scan {
   /** How far the value is known to reach, which may be beyond the bytes that have arrived. */
   at: number;
-  #pending = 1;
+  #pending: number;
 
-  constructor(from = 0) {
+  constructor(from = 0, values = 1) {
+    this.#pending = values;
     this.at = from;
   }
 

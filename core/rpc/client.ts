@@ -47,6 +47,8 @@ const sessionsMax = 1024;
 export class RpcClient {
   readonly #options: RpcClientOptions;
   readonly #sessions = new Map<string, Promise<Session>>();
+  /** The sessions that are connected. A call to one of them need not wait. */
+  readonly #open = new WeakMap<Promise<Session>, Session>();
   #sequence = 0;
   #closed = false;
 
@@ -75,7 +77,8 @@ export class RpcClient {
     options: CallOptions = {},
   ): Promise<Body> {
     if (options.cancel?.aborted) throw cancelled();
-    const session = await unless(options.cancel, this.#session(to));
+    const opening = this.#session(to);
+    const session = this.#open.get(opening) ?? (await unless(options.cancel, opening));
     const lane = take(session);
     const stop = (error: Error) => lane.stream.abort(error);
     const onCancel = () => stop(cancelled());
@@ -169,7 +172,10 @@ export class RpcClient {
       if (this.#sessions.get(key) === session) this.#sessions.delete(key);
     });
     this.#sessions.set(key, session);
-    session.catch(() => this.#sessions.delete(key));
+    session.then(
+      (open) => this.#open.set(session, open),
+      () => this.#sessions.delete(key),
+    );
     return session;
   }
 
@@ -226,6 +232,7 @@ class Session {
   readonly #idleStreamsMax: number;
   readonly #idle: Lane[] = [];
   #inUse = 0;
+  #usedAt: Millis = 0;
   #timer: Timer | undefined;
 
   constructor(mux: YamuxSession, options: RpcClientOptions) {
@@ -238,7 +245,6 @@ class Session {
   }
 
   take(): Lane {
-    this.#timer?.cancel();
     let lane = this.#idle.pop();
     while (lane?.stream.cancel.aborted) lane = this.#idle.pop();
     if (lane === undefined) {
@@ -257,9 +263,17 @@ class Session {
   /** Called when a call has ended. The end of the last call starts the idle timeout. */
   touch(): void {
     this.#inUse--;
+    this.#usedAt = this.#clock.monotonic();
+    if (this.#timer === undefined) this.#closeIfIdle();
+  }
+
+  /** One timer serves many calls, because setting and cancelling one for each costs more. */
+  #closeIfIdle(): void {
+    this.#timer = undefined;
     if (this.#inUse > 0 || this.#mux.closed.aborted) return;
-    this.#timer?.cancel();
-    this.#timer = this.#clock.after(this.#idleTimeout, () => this.close());
+    const left = this.#usedAt + this.#idleTimeout - this.#clock.monotonic();
+    if (left <= 0) this.close();
+    else this.#timer = this.#clock.after(left, () => this.#closeIfIdle());
   }
 
   close(reason?: Error): void {

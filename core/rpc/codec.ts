@@ -3,9 +3,9 @@
  * call at a time. A failed call also has a body, an empty map, which must be read.
  */
 import { Fields } from "../codec/fields.ts";
-import { type Encodable, encode, type Encoded, encodePieces, Malformed, type Value } from "../codec/msgpack.ts";
+import { type Encodable, encodeAll, type Encoded, encodePieces, Malformed, type Value } from "../codec/msgpack.ts";
 import type { ValueLimits, ValueReader } from "../codec/value-stream.ts";
-import { type Bytes, concat } from "../types/bytes.ts";
+import type { Bytes } from "../types/bytes.ts";
 import { receivedArgs, sentArgs } from "./packed.ts";
 
 /** The limit for an answer's header, which contains the error text. */
@@ -50,10 +50,7 @@ export interface RpcResponse<Body = Value> {
 export type ReadBody<Body> = (reader: ValueReader) => Promise<Body>;
 
 export function encodeRequest(request: { readonly sequence: number; readonly method: string; readonly args: Encodable }): Bytes {
-  return concat([
-    encode({ Seq: request.sequence, ServiceMethod: request.method }),
-    encode(sentArgs(request.method, request.args)),
-  ]);
+  return encodeAll({ Seq: request.sequence, ServiceMethod: request.method }, sentArgs(request.method, request.args));
 }
 
 /**

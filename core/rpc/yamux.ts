@@ -150,11 +150,20 @@ export class YamuxSession {
   }
 
   async #run(): Promise<void> {
+    const reader = this.#reader;
     try {
-      while (!this.#closed.aborted) {
-        const head = await this.#head();
-        if (head === undefined) break;
-        await this.#frame(head);
+      // Most frames arrive in one piece, and then need no promise besides that of the read.
+      while (!this.#closed.aborted && (reader.hasMore || (await reader.fill(1)))) {
+        const version = reader.take(1)[0];
+        if (version !== 0) throw new ProtocolError(`yamux version ${version} is not known`);
+        const head = headOf(
+          reader.arrived >= headLength - 1 ? reader.take(headLength - 1) : await reader.exactly(headLength - 1),
+        );
+        if (head.type === frameType.data || head.type === frameType.windowUpdate) {
+          const stream = this.#streamOf(head);
+          const length = head.type === frameType.data ? head.length : 0;
+          this.#streamFrame(head, stream, reader.arrived >= length ? reader.take(length) : await reader.exactly(length));
+        } else this.#sessionFrame(head);
         if (this.#bufferedBytes > sessionBytesMax) await new Promise<void>((resolve) => this.#whenConsumed(resolve));
         if (this.#controlBytes > controlBytesMax) await this.#blocked;
         if (this.#reader.hasMore && this.#turns.over) await this.#turns.next();
@@ -166,23 +175,8 @@ export class YamuxSession {
     }
   }
 
-  async #head(): Promise<DataView | undefined> {
-    const first = await this.#reader.byte();
-    if (first === undefined) return undefined;
-    if (first !== 0) throw new ProtocolError(`yamux version ${first} is not known`);
-    const rest = await this.#reader.exactly(headLength - 1);
-    return new DataView(rest.buffer, rest.byteOffset, rest.length);
-  }
-
-  async #frame(head: DataView): Promise<void> {
-    const type = head.getUint8(0);
-    const flags = head.getUint16(1);
-    const id = head.getUint32(3);
-    const length = head.getUint32(7);
+  #sessionFrame({ type, flags, length }: Head): void {
     switch (type) {
-      case frameType.data:
-      case frameType.windowUpdate:
-        return this.#streamFrame({ type, flags, id, length });
       case frameType.ping:
         if (flags & flag.syn) this.#control(frameType.ping, flag.ack, 0, length);
         else if (flags & flag.ack && length === this.#pingValue) this.#pingDeadline?.cancel();
@@ -197,23 +191,21 @@ export class YamuxSession {
     }
   }
 
-  async #streamFrame(frame: {
-    readonly type: number;
-    readonly flags: number;
-    readonly id: number;
-    readonly length: number;
-  }): Promise<void> {
-    const { type, flags, id, length } = frame;
+  /** Returns the stream of a frame, before its content is read. Undefined if it has ended. */
+  #streamOf({ type, flags, id, length }: Head): Stream | undefined {
     if (flags & flag.syn) this.#incoming(id);
     const stream = this.#streams.get(id);
-    if (type === frameType.data && length > 0) {
-      // The content may not exceed the stream's window. Content for a stream that no longer exists
-      // is read and dropped, and is limited to one full window.
-      if (length > (stream?.credit ?? windowBytes)) throw new ProtocolError(`receive window of stream ${id} exceeded`);
-      const content = await this.#reader.exactly(length);
-      if (stream?.received(content)) this.#bufferedBytes += length;
-    } else if (type === frameType.windowUpdate) stream?.credited(length);
+    // The content may not exceed the stream's window. Content for a stream that no longer exists is
+    // read and dropped, and is limited to one full window.
+    if (type === frameType.data && length > (stream?.credit ?? windowBytes))
+      throw new ProtocolError(`receive window of stream ${id} exceeded`);
+    return stream;
+  }
+
+  #streamFrame({ type, flags, length }: Head, stream: Stream | undefined, content: Bytes): void {
     if (stream === undefined) return;
+    if (type === frameType.windowUpdate) stream.credited(length);
+    else if (length > 0 && stream.received(content)) this.#bufferedBytes += length;
     if (flags & flag.rst) {
       this.#forget(stream);
       stream.fail(new AgentError("connection-closed", { message: "connection reset" }));
@@ -238,6 +230,7 @@ export class YamuxSession {
     return {
       local: this.#dependencies.local,
       remote: this.#dependencies.remote,
+      turns: this.#turns,
       blocked: () => this.#blocked,
       data: (id, content) => this.#send(frame(frameType.data, 0, id, content.length, content), false),
       control: (flags, id, credit) => this.#control(frameType.windowUpdate, flags, id, credit),
@@ -306,6 +299,7 @@ class ProtocolError extends Malformed {}
 interface Link {
   readonly local: Address;
   readonly remote: Address;
+  readonly turns: SharedTurns;
   blocked(): Promise<void> | undefined;
   data(id: number, content: Bytes): void;
   control(flags: number, id: number, credit: number): void;
@@ -357,7 +351,9 @@ class Stream implements YamuxStream {
     const chunk = this.#received.shift();
     if (chunk !== undefined) {
       this.#giveBack(chunk.length);
-      return Promise.resolve(chunk);
+      // One turn of the session may have buffered more calls than a turn can answer.
+      const { turns } = this.#link;
+      return this.#received.length > 0 && turns.over ? turns.next().then(() => chunk) : Promise.resolve(chunk);
     }
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     if (this.#readingEnded) return Promise.resolve(undefined);
@@ -403,7 +399,7 @@ class Stream implements YamuxStream {
       if (length === chunk.length) this.#pending.shift();
       else this.#pending[0] = chunk.subarray(length);
       this.#sendWindow -= length;
-      this.#link.data(this.id, chunk.subarray(0, length));
+      this.#link.data(this.id, length === chunk.length ? chunk : chunk.subarray(0, length));
     }
     if (this.#pending.length > 0) return;
     if (this.#writing === "ending") {
@@ -478,13 +474,32 @@ class Stream implements YamuxStream {
   }
 }
 
+interface Head {
+  readonly type: number;
+  readonly flags: number;
+  readonly id: number;
+  readonly length: number;
+}
+
+/** Reads the head of a frame after its version. A `DataView` would cost more than all of this. */
+function headOf(bytes: Bytes): Head {
+  return { type: bytes[0] as number, flags: numberIn(bytes, 1, 3), id: numberIn(bytes, 3, 7), length: numberIn(bytes, 7, 11) };
+}
+
+function numberIn(bytes: Bytes, start: number, end: number): number {
+  let number = 0;
+  for (let at = start; at < end; at++) number = number * 256 + (bytes[at] as number);
+  return number;
+}
+
 function frame(type: number, flags: number, id: number, length: number, content?: Bytes): Bytes {
   const bytes = new Uint8Array(headLength + (content?.length ?? 0));
-  const view = new DataView(bytes.buffer);
   bytes[1] = type;
-  view.setUint16(2, flags);
-  view.setUint32(4, id);
-  view.setUint32(8, length);
+  bytes[3] = flags;
+  for (let at = 0; at < 4; at++) {
+    bytes[7 - at] = id >>> (8 * at);
+    bytes[11 - at] = length >>> (8 * at);
+  }
   if (content !== undefined) bytes.set(content, headLength);
   return bytes;
 }

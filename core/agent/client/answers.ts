@@ -157,7 +157,8 @@ export class ResponseDecoder {
       const { length: count, isMap } = await reader.head();
       for (let left = count; left > 0; ) {
         const before = reader.taken;
-        const items = isMap ? [await nextEntry(reader)] : await reader.values(Math.min(left, togetherMax), bodyBytesMax);
+        const countMax = Math.min(left, togetherMax);
+        const items = await (isMap ? reader.entries(countMax, bodyBytesMax) : reader.values(countMax, bodyBytesMax));
         for (const item of items) take(list.decodeItem(item));
         left -= items.length;
         charge(reader.taken - before);
@@ -188,11 +189,6 @@ async function isLong({ list, encodeLong }: ReadMethod, reader: ValueReader): Pr
 
 async function next(reader: ValueReader): Promise<Value> {
   return (await reader.values(1, bodyBytesMax))[0] as Value;
-}
-
-async function nextEntry(reader: ValueReader): Promise<Value> {
-  const name = textOf(await next(reader), "a key");
-  return new Map([[name, await next(reader)]]);
 }
 
 function tooMuch(): AgentError {

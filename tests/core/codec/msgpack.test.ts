@@ -254,6 +254,23 @@ describe("msgpack", () => {
     );
   });
 
+  it("a map is the same entry by entry", async () => {
+    await fc.assert(
+      fc.asyncProperty(fc.dictionary(fc.string(), encodable), fc.integer({ min: 1, max: 50 }), async (fields, chunk) => {
+        const entries = Object.entries(fields);
+        const bytes = encode(new Map(entries));
+        const reader = trickling([...bytes], chunk);
+        const { length } = await reader.head();
+        const found: Value[] = [];
+        while (found.length < length) found.push(...(await reader.entries(Math.min(7, length - found.length), bytes.length)));
+        assert.deepEqual(
+          plain(found),
+          entries.map((entry) => decodedForm(new Map([entry]))),
+        );
+      }),
+    );
+  });
+
   it("the head of a list or a map is read in each of its forms, and nil has no items", async () => {
     const heads = [0, 15, 16, 65535, 65536].flatMap((length) => [
       { written: new Map(Array.from({ length }, (_, at) => [String(at), 0])), length, isMap: true },
@@ -286,5 +303,7 @@ describe("msgpack", () => {
   it("a value larger than allowed is refused as soon as its length is known", async () => {
     await assert.rejects(new ValueReader(sourceOf(bytesOf("da1000"))).value(4096), /larger than 4096/);
     await assert.rejects(new ValueReader(sourceOf(bytesOf("ddffffffff"))).value(4096), /larger than 4096/);
+    await assert.rejects(new ValueReader(sourceOf(bytesOf("da1000"))).values(1, 4096), /larger than 4096/);
+    await assert.rejects(new ValueReader(sourceOf(bytesOf("a161da1000"))).entries(1, 4096), /larger than 4096/);
   });
 });

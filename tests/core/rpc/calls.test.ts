@@ -308,11 +308,25 @@ describe("the server port", () => {
     assert.deepEqual(lines, ["error: rpc: too many connections"]);
   });
 
-  it("a session without calls is closed after its idle time, and the next call dials again", async () => {
-    const { world, client } = await serving({ "Status.Ping": async () => ({}) });
-    await world.settle(client.call(at, "Status.Ping", {}));
-    await world.pass(128_000);
-    await world.settle(client.call(at, "Status.Ping", {}));
+  it("a session is closed when its last call is older than the idle time, and the next call dials again", async () => {
+    const { world } = await serving({ "Status.Ping": async () => ({}) });
+    const streams = world.streams("127.0.0.9");
+    let dials = 0;
+    const connect: typeof streams.connect = (...given) => {
+      dials++;
+      return streams.connect(...given);
+    };
+    const client = new RpcClient({ streams: { ...streams, connect }, clock: world.clock });
+    for (const [pause, expected] of [
+      [0, 1],
+      [100_000, 1],
+      [100_000, 1],
+      [128_000, 2],
+    ] as const) {
+      await world.pass(pause);
+      await world.settle(client.call(at, "Status.Ping", {}));
+      assert.equal(dials, expected);
+    }
     await client.close();
   });
 
