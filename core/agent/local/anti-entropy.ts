@@ -29,6 +29,7 @@ import { type LocalCheck, type LocalService, tokenOf } from "../../api/local.ts"
 import { runNext } from "../../ports/clock.ts";
 import type { Clock, Logger, Random, Timer } from "../../ports/mod.ts";
 import { between } from "../../ports/random.ts";
+import { mapConcurrently } from "../../time/map-concurrently.ts";
 import { AgentError, failedWith, messageOf, noKnownServers, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { sameData } from "../../types/same.ts";
@@ -42,6 +43,7 @@ const retryInterval: Millis = 15_000;
  */
 const newsStagger: Millis = 3000;
 const nodesWithoutScaling = 128;
+const callsMax = 8;
 /** The checks of one command: about 70 with short outputs. Far below the limit of a Raft entry. */
 const batchBytesMax = 32 * 1024;
 /** Servers answer so if a token without node:write removes something that is gone already. */
@@ -261,24 +263,36 @@ export class AntiEntropy {
     };
     // Sends the current state, even if it changed since the round began.
     const gone = new Set<string | undefined>();
-    for (const id of [...removedServices.keys()]) {
-      if (!removedServices.has(id)) continue;
+    await this.#forEach([...removedServices.keys()], async (id) => {
+      if (!removedServices.has(id)) return;
       await attempt(() => this.#remove("service", id));
       gone.add(id);
-    }
+    });
     // The catalog removes checks with their service, whose token could not name them afterwards.
     for (const [id, entry] of removedChecks) if (gone.has(entry?.check.serviceId)) removedChecks.delete(id);
     for (const id of [...removedChecks.keys()]) if (removedChecks.has(id)) await attempt(() => this.#remove("check", id));
-    for (const id of [...outOfSyncServices]) {
+    await this.#forEach([...outOfSyncServices], async (id) => {
       const entry = services.get(id);
       if (entry?.inSync === false) await attempt(() => this.#pushService(id, entry));
-    }
+    });
     for (const ids of this.#batchesOf([...outOfSyncChecks])) {
       if (ids.length > 1) await this.#pushTogether(ids);
       for (const id of ids) for (const entry of this.#owed([id])) await attempt(() => this.#pushCheck(id, entry));
     }
     if (refusal !== undefined) throw refusal;
     await this.#pushNode();
+  }
+
+  /**
+   * Sends for several services at a time, so that the servers commit them together. Begins nothing
+   * after a failure, and throws it when the other calls have ended.
+   */
+  async #forEach(ids: readonly string[], send: (id: string) => Promise<void>): Promise<void> {
+    const failures: unknown[] = [];
+    await mapConcurrently(ids, this.#nodeInSync ? callsMax : 1, async (id) => {
+      if (failures.length === 0) await send(id).catch((error: unknown) => failures.push(error));
+    });
+    if (failures.length > 0) throw failures[0];
   }
 
   async #pushNode(): Promise<void> {

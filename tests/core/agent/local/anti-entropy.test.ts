@@ -140,16 +140,30 @@ describe("anti-entropy", () => {
       assert.deepEqual([...catalog.checks.keys()], ["first", "last"]);
     });
 
-  it("tries only one of its services while it knows no server", async () => {
+  it("has up to eight services on their way at a time", async () => {
+    const { state, catalog } = await running();
+    const write = catalog.write.bind(catalog);
+    const held: (() => void)[] = [];
+    catalog.write = (command) => new Promise<void>((resolve) => held.push(resolve)).then(() => write(command));
+    for (const id of "abcdefghij") state.setService(service(id), "");
+    for (const expected of [8, 2, 0]) {
+      await settle();
+      assert.equal(held.length, expected);
+      for (const answer of held.splice(0)) answer();
+    }
+    assert.equal(catalog.services.size, 10);
+  });
+
+  it("does not try all its services while it knows no server", async () => {
     const { state, catalog } = await running();
     let calls = 0;
     catalog.write = async () => {
       calls++;
       return { kind: "rejected", message: "No known Consul servers" };
     };
-    for (const id of "abc") state.setService(service(id), "");
+    for (const id of "abcdefghij") state.setService(service(id), "");
     await settle();
-    assert.equal(calls, 1);
+    assert.equal(calls, 8);
   });
 
   it("does not send a service again for fields that the servers drop, until other servers appear", async () => {
