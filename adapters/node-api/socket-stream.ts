@@ -153,6 +153,7 @@ export class SocketStream implements SecureStream {
   };
 
   readonly #onClose = (): void => {
+    if (this.#failed !== undefined) return;
     if (this.#ended && this.#reader === undefined && this.#drainWaiters.length === 0) return;
     this.#fail(new AgentError("connection-closed", { message: "use of closed network connection" }));
   };

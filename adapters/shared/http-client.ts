@@ -3,7 +3,7 @@ import type { HttpClient, HttpClientRequest, HttpClientResponse } from "../../co
 import { parseHttpUrl, resolveLocation, shownUrl } from "../../core/go/http-url.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { concat, emptyBytes, toBase64, utf8 } from "../../core/types/bytes.ts";
-import { AgentError, messageOf } from "../../core/types/errors.ts";
+import { AgentError, closedByUs, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { ByteReader } from "./byte-reader.ts";
 import { ConnectionPool, type PooledConnection } from "./http-pool.ts";
@@ -160,7 +160,7 @@ async function exchange(
       !route.url.secure &&
       !cancel.aborted;
     if (keeps) pool.keep(route.key, connection);
-    else stream.abort(new AgentError("closed", { message: "use of closed network connection" }));
+    else stream.abort(closedByUs);
     const { status, statusText, headers } = responseHead;
     return { status, statusText, headers, body: body.content, truncated: body.truncated };
   } catch (error) {

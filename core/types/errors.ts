@@ -102,6 +102,9 @@ export function messageOf(error: unknown): string {
   return error.message === "" && error.cause instanceof Error ? error.cause.message : error.message;
 }
 
+/** Ends a stream that has done its work. It is made once, because a stack trace is costly. */
+export const closedByUs = new AgentError("closed", { message: "use of closed network connection" });
+
 /** Consul's text when a client agent has no server to ask. */
 export const noKnownServers = "No known Consul servers";
 

@@ -3,7 +3,7 @@ import type { Mesh, MeshOptions } from "../../../core/connect/mesh/mesh.ts";
 import { type ByteStream, formatAddress, type Logger } from "../../../core/ports/mod.ts";
 import { abortWith } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { AgentError, messageOf } from "../../../core/types/errors.ts";
+import { closedByUs, messageOf } from "../../../core/types/errors.ts";
 import type { ProxyListener } from "./plan.ts";
 
 export interface ProxyOptions extends MeshOptions {
@@ -54,5 +54,5 @@ async function pour({ from, to }: { readonly from: ByteStream; readonly to: Byte
 }
 
 function close(stream: ByteStream): void {
-  stream.abort(new AgentError("closed", { message: "use of closed network connection" }));
+  stream.abort(closedByUs);
 }
