@@ -101,6 +101,19 @@ export function tlsContract(subject: Subject<"streams" | "tls">): void {
       },
     );
 
+    claim(subject, "handshakes at the same time, and after earlier ones, each keep their own connection and rules", async () => {
+      for (const _ of ["first", "later"]) {
+        const all = await Promise.all([0, 1, 2].map(() => secured(tlsOptions("client"), tlsOptions("server"))));
+        for (const [at, { near, far, close }] of all.entries()) {
+          near.write(Uint8Array.of(at));
+          assert.equal((await far.read())?.[0], at);
+          await close();
+        }
+      }
+      await (await secured(tlsOptions("stranger"), tlsOptions("server", { verifyPeer: false, asksPeer: true }))).close();
+      await rejection(secured(tlsOptions("stranger"), tlsOptions("server")));
+    });
+
     for (const [length, endsWithoutAlert] of [
       [10, false],
       [10, true],
