@@ -1,5 +1,6 @@
 import { assert, describe, it } from "../../support/harness.ts";
-import { Figures, median, ratio } from "./figures.ts";
+import { Figures, median } from "./figures.ts";
+import { plot } from "./plot.ts";
 
 describe("a comparison's figures", () => {
   it("the median is one of the values, whatever their order", () => {
@@ -8,17 +9,11 @@ describe("a comparison's figures", () => {
     assert.equal(median([]), undefined);
   });
 
-  it("a ratio above 1 says that ours is better: more per second, less of anything else", () => {
-    assert.equal(ratio("/s", 300, 100), 3);
-    assert.equal(ratio("ms", 300, 100), 1 / 3);
-    assert.equal(ratio("MiB", 50, 100), 2);
-  });
-
   it("failures are those of the worst round, and none have no ratio", () => {
     const figures = new Figures();
     for (const value of [0, 4, 0]) figures.add("node", { name: "lost", unit: "count", value });
     for (const subject of ["bun", "Consul"]) figures.add(subject, { name: "lost", unit: "count", value: 0 });
-    assert.equal(figures.table(["node", "bun", "Consul"], "Consul").split("\n")[2], "| lost (count) | 4 | 0 | 0 | 0.00 | – |");
+    assert.equal(figures.table(["node", "bun", "Consul"], "Consul").split("\n")[2], "| lost (count) | 4 | 0 | 0 | – | – |");
   });
 
   it("the table has the medians of all rounds, the ratios of each runtime, and gaps where a measurement failed", () => {
@@ -33,8 +28,16 @@ describe("a comparison's figures", () => {
         "|  | node | bun | Consul | node : Consul | bun : Consul |",
         "| --- | ---: | ---: | ---: | ---: | ---: |",
         "| put (/s) | 1,000 | – | 500 | 2.00 | – |",
-        "| start (ms) | – | 12.3 | 24.7 | – | 2.00 |",
+        "| start (ms) | – | 12.3 | 24.7 | – | 0.50 |",
       ].join("\n"),
     );
   });
+});
+
+it("the plot begins both axes at 0, so half the cost is drawn at half the height", () => {
+  const points = [
+    { instances: 25_000, cost: 25 },
+    { instances: 50_000, cost: 50 },
+  ];
+  assert.match(plot("cost", [{ name: "node", points }]), /<polyline points="298,167 540,44"/);
 });

@@ -27,11 +27,6 @@ export function meanOf(values: readonly number[]): { readonly mean: number; read
   return { mean, standardError: Math.sqrt(variance / values.length) };
 }
 
-/** How many times better our value is than the peer's. Above 1, ours is better. */
-export function ratio(unit: Unit, ours: number, peers: number): number {
-  return unit === "/s" ? ours / peers : peers / ours;
-}
-
 export class Figures {
   /** Rows by name and unit, in the order in which they were added. */
   readonly #rows = new Map<string, { readonly unit: Unit; readonly bySubject: Map<string, number[]> }>();
@@ -43,25 +38,26 @@ export class Figures {
     row.bySubject.set(subject, [...(row.bySubject.get(subject) ?? []), value]);
   }
 
-  /**
-   * Returns a Markdown table with the median of each subject, and how many times better each of
-   * them is than the peer.
-   */
+  /** The value that the table shows. `title` is the name with its unit in brackets. */
+  shown(title: string, subject: string): number | undefined {
+    const row = this.#rows.get(title);
+    const values = row?.bySubject.get(subject) ?? [];
+    return row?.unit === "count" && values.length > 0 ? Math.max(...values) : median(values);
+  }
+
+  /** Returns a Markdown table with the median of each subject, and its ratio to the peer's. */
   table(subjects: readonly string[], peer: string): string {
     const ours = subjects.filter((subject) => subject !== peer);
     const lines = [
       ["", ...subjects, ...ours.map((subject) => `${subject} : ${peer}`)],
       ["---", ...subjects.map(() => "---:"), ...ours.map(() => "---:")],
     ];
-    for (const [title, { unit, bySubject }] of this.#rows) {
-      const middle = (subject: string): number | undefined => {
-        const values = bySubject.get(subject) ?? [];
-        return unit === "count" && values.length > 0 ? Math.max(...values) : median(values);
-      };
+    for (const title of this.#rows.keys()) {
+      const middle = (subject: string): number | undefined => this.shown(title, subject);
       const peers = middle(peer);
       const ratios = ours.map((subject) => {
         const own = middle(subject);
-        const times = own === undefined || peers === undefined ? Number.NaN : ratio(unit, own, peers);
+        const times = own === undefined || peers === undefined ? Number.NaN : own / peers;
         return Number.isFinite(times) ? times.toFixed(2) : missing;
       });
       lines.push([title, ...subjects.map((subject) => readable(middle(subject))), ...ratios]);

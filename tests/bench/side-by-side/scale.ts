@@ -6,12 +6,12 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { type RunningAgent, temporaryFolder } from "../../support/program.ts";
-import type { Figure, Unit } from "./figures.ts";
+import type { Figure } from "./figures.ts";
 import { memoryOf } from "./process.ts";
 import { type Catalog, checksOf, type Instance, instancesPerNode, inventCatalog, seeded } from "./production/catalog.ts";
 import { operationsOfNode } from "./production/deployment.ts";
 import { call } from "./production/http.ts";
-import { peakOf, probeStallsEvery } from "./production/meters.ts";
+import { figure, peakOf, probeStallsEvery } from "./production/meters.ts";
 import { evenly, inParallel } from "./production/pace.ts";
 import { exchange, openConnection } from "./raw-client.ts";
 import { put, startServer, type Terms } from "./terms.ts";
@@ -27,7 +27,6 @@ const writers = 2;
 const [probeInterval, settled] = [10, 2000];
 
 const keyOf = (at: number): string => `apps/app-${Math.floor(at / 1000)}/settings/${at}`;
-const figure = (name: string, unit: Unit, value: number): Figure => ({ name: `scale, ${name}`, unit, value });
 
 export async function* scale(terms: Terms): AsyncGenerator<Figure> {
   const keys = Math.round(keysAtFullScale * terms.scale);

@@ -9,12 +9,15 @@
  * error.
  */
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
+import { writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { findPeer } from "../../support/peer.ts";
 import { type Figure, Figures } from "./figures.ts";
 import type { Terms } from "./terms.ts";
+import { plot } from "./plot.ts";
+import { instancesPerNode, nodesAtScaleOne } from "./production/catalog.ts";
 
 /** The parts of the family `production`. Each is a measurement of its own. */
 const production = ["production-cluster", "production-agent", "production-connect"] as const;
@@ -122,7 +125,8 @@ function refuse(reason: string): never {
 function options() {
   const text = { type: "string" } as const;
   try {
-    return parseArgs({ options: { runtimes: text, only: text, rounds: text, seconds: text, scale: text, seed: text } }).values;
+    const options = { runtimes: text, only: text, rounds: text, seconds: text, scale: text, seed: text, plot: text };
+    return parseArgs({ options }).values;
   } catch (error) {
     return refuse((error as Error).message);
   }
@@ -147,10 +151,16 @@ function scaleOf(value: string): number {
 const given = options();
 const rounds = count("rounds", given.rounds ?? "3");
 const seconds = count("seconds", given.seconds ?? "5");
-const terms = { seconds, scale: scaleOf(given.scale ?? "0.2"), seed: count("seed", given.seed ?? "1") };
+const seed = count("seed", given.seed ?? "1");
+const scales = given.scale
+  ?.split(",")
+  .map(scaleOf)
+  .toSorted((left, right) => left - right);
+const productionScales = scales ?? [0.2, 1];
 const only = given.only?.split(",").flatMap((name) => (name === "production" ? production : [name]));
 // The family `scale` takes gigabytes, so it runs only if it is named.
 const measured = chosen("only", families, only?.join(",")).filter((family) => family !== "scale" || only !== undefined);
+if (given.plot !== undefined && !measured.includes("production-cluster")) refuse("--plot needs the family production-cluster");
 const subjects: Subject[] = chosen("runtimes", runtimes, given.runtimes).map((name) => ({
   name,
   command: join(root, "scripts/consul"),
@@ -162,22 +172,42 @@ const peer = findPeer("consul");
 if ("missing" in peer) refuse(peer.missing);
 else subjects.push({ name: peerName, command: peer.path, environment: { CONSUL_RUNTIME: "" } });
 
+/** `prefix` begins the names of the figures. */
+function measurementsOf(family: FamilyName): { family: FamilyName; scale: number; prefix: string }[] {
+  if (!["production-cluster", "production-agent", "scale"].includes(family)) return [{ family, scale: 1, prefix: "" }];
+  return (family === "scale" ? (scales ?? [1]) : productionScales).map((scale) => ({
+    family,
+    scale,
+    prefix: `scale ${scale}, `,
+  }));
+}
+
 const figures = new Figures();
 let failures = 0;
 for (let round = 1; round <= rounds; round++) {
-  for (const family of measured) {
+  for (const { family, scale, prefix } of measured.flatMap(measurementsOf)) {
     for (const subject of subjects) {
       if (interrupted) break;
       if (family === "scale" && subject.name === peerName) continue;
-      console.error(`round ${round} of ${rounds}: ${family}, ${subject.name}`);
-      const failure = await measure(family, subject, terms, (figure) => figures.add(subject.name, figure));
+      console.error(`round ${round} of ${rounds}: ${family}, ${prefix}${subject.name}`);
+      const take = (figure: Figure): void => figures.add(subject.name, { ...figure, name: prefix + figure.name });
+      const failure = await measure(family, subject, { seconds, scale, seed }, take);
       if (failure === undefined || interrupted) continue;
       failures++;
-      console.error(`FAILED ${family}, ${subject.name}: ${failure}`);
+      console.error(`FAILED ${family}, ${prefix}${subject.name}: ${failure}`);
     }
   }
 }
 const names = subjects.map(({ name }) => name);
 console.log(figures.table(names, peerName));
+if (given.plot !== undefined) {
+  const pointsOf = (name: string) =>
+    productionScales.flatMap((scale) => {
+      const cost = figures.shown(`scale ${scale}, day: CPU of all five agents (s)`, name);
+      return cost === undefined ? [] : { instances: scale * nodesAtScaleOne * instancesPerNode, cost };
+    });
+  const lines = names.map((name) => ({ name, points: pointsOf(name) }));
+  writeFileSync(given.plot, plot("CPU seconds of three servers and two client agents, in 30 s of mixed load", lines));
+}
 if (failures > 0) console.error(`${failures} measurements failed`);
 process.exitCode = interrupted ? 130 : failures > 0 ? 1 : 0;

@@ -35,6 +35,7 @@ export interface Catalog {
 }
 
 export const instancesPerNode = 10;
+export const nodesAtScaleOne = 5000;
 
 /** The minimal standard generator of Park and Miller. `seed` is a positive integer. */
 export function seeded(seed: number): Random {
@@ -52,7 +53,7 @@ export function pick<Item>(random: Random, items: readonly Item[]): Item {
 
 /** Scale 1 has 5,000 nodes and 50,000 instances, of which the largest service has 2,000. */
 export function inventCatalog(random: Random, scale: number): Catalog {
-  const nodes = Array.from({ length: Math.round(5000 * scale) }, (_, at) => ({
+  const nodes = Array.from({ length: Math.round(nodesAtScaleOne * scale) }, (_, at) => ({
     Node: `node-${at}`,
     ID: [8, 4, 4, 4, 12].map((length) => hex(random, length)).join("-"),
     Address: `10.${100 + (at >> 16)}.${(at >> 8) & 255}.${at & 255}`,

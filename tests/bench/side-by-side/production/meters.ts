@@ -10,7 +10,7 @@ export interface Running {
 }
 
 export function figure(name: string, unit: Unit, value: number): Figure {
-  return { name: `production, ${name}`, unit, value };
+  return { name, unit, value };
 }
 
 export function sum(values: readonly number[]): number {
