@@ -67,6 +67,8 @@ export interface InstanceLookup {
   onNode(node: string): readonly ServiceRecord[];
   /** The rows from which `checkedInstances` makes its answer, and the index of that answer. */
   of(selection: ServiceSelection): { readonly rows: readonly ServiceRecord[]; readonly index: LogIndex };
+  /** That index alone. Outside the mesh, this does not look at the instances. */
+  indexOf(selection: ServiceSelection): LogIndex;
   terminatingGateways(service: string): Gateways;
 }
 
@@ -82,6 +84,11 @@ export function instanceLookup(tables: () => Tables): InstanceLookup {
     of(selection) {
       const found = find(tables(), selection);
       return { rows: found.rows, index: indexOf(tables(), found, nodesServicesAndChecks).index };
+    },
+    indexOf(selection) {
+      const { service, through } = selection;
+      const hasInstances = through === undefined && tables().services.exceeds(0, "name", foldedKey(service));
+      return hasInstances ? atLeastOne(tables().maxIndex(topics.service(service))) : this.of(selection).index;
     },
     terminatingGateways: (service) => gatewaysOf(tables(), service, gatewayKindOf.connect),
   };

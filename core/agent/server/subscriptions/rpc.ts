@@ -97,7 +97,7 @@ class SubscribeHandlers {
     await store.fresh(consistency, cancel);
     const caller = await acl.resolve(token, cancel);
     const meta = seesWhole(caller, subject)
-      ? store.meta(this.#options.catalog.instances.of(queryOf(subject)).index)
+      ? store.meta(this.#options.catalog.instances.indexOf(queryOf(subject)))
       : await this.#filteredMeta(subject, token, cancel);
     const fresh = consistency === "stale" ? meta : { ...meta, knownLeader: true, lastContact: 0 };
     return encodeServiceIndex({ meta: fresh, permissions: caller.authorizer.id });

@@ -127,6 +127,7 @@ describe("a materialized view", () => {
           const expected = client.catalog.evaluate<"checkedInstances">(query);
           const { meta, rendered } = (await answers[at]) as Answer;
           assert.deepEqual(rendered.instances.map(encodeCheckedInstance), expected.answer.map(encodeCheckedInstance));
+          assert.equal(client.catalog.instances.indexOf(query), expected.index);
           if (at === 0) assert.equal(meta.index, expected.index);
         }
       }
