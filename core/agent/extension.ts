@@ -22,7 +22,7 @@ export { callBytesMax, type CallOutcome } from "../serf/calls.ts";
 export { Fields } from "../codec/fields.ts";
 export { decode, depthMax, type Encodable, encode, encodeList, Float, isMap, Malformed, type Value } from "../codec/msgpack.ts";
 export { decodeQueryMeta, decodeQueryOptions, encodeQueryMeta, requestDatacenter } from "../endpoints/wire/query-options.ts";
-export { decodeCheckedInstance, decodeIndexed, encodeCheckedInstance } from "../endpoints/wire/records.ts";
+export { decodeCheckedInstance, decodeIndexed, encodeCheckedInstance, enterpriseField } from "../endpoints/wire/records.ts";
 export {
   encodeJsonObject,
   encodeMap,
@@ -105,7 +105,7 @@ export {
   firstCaConfiguration,
   settingsOf,
 } from "../connect/ca-settings.ts";
-export { isDnsName, lasting, validFor } from "../connect/connect.ts";
+export { isDnsName, lasting, validFor, withColons } from "../connect/connect.ts";
 export * from "../connect/spiffe.ts";
 export { caRoots, decodeCaConfiguration, decodeRoots, writeRoots } from "../endpoints/connect-ca.ts";
 

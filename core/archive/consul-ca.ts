@@ -10,6 +10,7 @@ import { encodeMap, encodeTime, timeField } from "../endpoints/wire/values.ts";
 import type { Crypto } from "../ports/crypto.ts";
 import { toHex, utf8 } from "../types/bytes.ts";
 import { type ConsulRecord, configFields, recordType, withExactConfig } from "./consul-records.ts";
+import { withColons } from "../connect/connect.ts";
 
 const recordsMax = 1024;
 /** WebCrypto lacks the curve P-224. */
@@ -76,7 +77,7 @@ export function* caRecords(ca: CaRecord, crypto: Crypto): Generator<ConsulRecord
   const { privateKey, rootCert } = settingsOf(configuration);
   const digest = crypto.sha256().update(utf8(`${privateKey},${rootCert},${intermediate === ""}`));
   const key = { PrivateKey: ca.key, RootCert: root.cert, IntermediateCert: intermediate };
-  const id = toHex(digest.digest()).replace(/..(?!$)/g, "$&:");
+  const id = withColons(toHex(digest.digest()));
   yield [recordType.caKey, { ID: id, ...key, CreateIndex: ca.createIndex, ModifyIndex: ca.modifyIndex }];
   yield [
     recordType.caConfiguration,

@@ -18,6 +18,7 @@ import { goQuote } from "../go/text.ts";
 import { rejected } from "../types/errors.ts";
 import { isObject, type Json, type JsonObject } from "../types/json.ts";
 import { sameData } from "../types/same.ts";
+import { enterpriseField } from "../endpoints/wire/records.ts";
 
 export type ConsulRecord = readonly [type: number, value: Encodable];
 /** A row as a snapshot of the catalog has it. */
@@ -99,13 +100,11 @@ export function withExactConfig(fields: Fields): Fields {
  * tokens and rules would apply to the default one; left behind, its denials would be gone.
  */
 export function requireDefaultTenancy(fields: Fields): Fields {
-  for (const field of ["Namespace", "Partition"]) {
-    const name = fields.text(field);
-    if (name !== "" && name !== "default")
-      throw rejected(
-        `it is in the ${field.toLowerCase()} ${goQuote(name)} of Consul Enterprise. Delete that there, and save again`,
-      );
-  }
+  const field = enterpriseField(fields);
+  if (field !== undefined)
+    throw rejected(
+      `it is in the ${field.toLowerCase()} ${goQuote(fields.text(field))} of Consul Enterprise. Delete that there, and save again`,
+    );
   return fields;
 }
 

@@ -29,3 +29,8 @@ export function lasting(now: number, ttl: Millis): Validity {
 export function isDnsName(name: string): boolean {
   return name.length <= nameLengthMax && name.split(".").every((label) => /^[\w-]{1,63}$/.test(label));
 }
+
+/** Writes hexadecimal digits as Consul writes serial numbers and key IDs: "0a:1b". */
+export function withColons(hex: string): string {
+  return hex.replace(/..(?!$)/g, "$&:");
+}

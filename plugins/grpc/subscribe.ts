@@ -12,6 +12,7 @@ import {
   type Ending,
   type EventWriter,
   encodeCheckedInstance,
+  enterpriseField,
   type Fields,
   type InstanceChange,
   type ServerContext,
@@ -132,7 +133,7 @@ function subjectOf(request: Fields): Subject {
     throw refuse(`Cannot subscribe to the topic ${asked}: this server has only 1 (health) and 2 (health in the mesh)`);
   if (request.text("PeerName") !== "")
     throw refuse("Cannot subscribe to the service of a peer: cluster peering is not supported");
-  if (![request.text("Namespace"), request.text("Partition")].every((name) => name === "" || name === "default"))
+  if (enterpriseField(request) !== undefined)
     throw refuse("Cannot subscribe in a namespace or a partition: they are features of Consul Enterprise");
   if (service === "" || request.flag("WildcardSubject"))
     throw new AgentError("bad-request", { message: "A subscription needs the name of one service as its Key" });

@@ -10,7 +10,14 @@ import { decode, type Encodable, encode, Malformed } from "../../codec/msgpack.t
 import type { ServiceConfig } from "../../connect/service-config.ts";
 import { checkDefinition, serviceDefinition } from "../../definitions/defaults.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../definitions/definitions.ts";
-import { decodeCheck, decodeService, encodeCheck, encodeService, requireLocal } from "../../endpoints/wire/records.ts";
+import {
+  decodeCheck,
+  decodeService,
+  encodeCheck,
+  encodeService,
+  enterpriseField,
+  requireLocal,
+} from "../../endpoints/wire/records.ts";
 import { decodeJson, millisField } from "../../endpoints/wire/values.ts";
 import type { EpochMillis } from "../../types/ids.ts";
 import { isObject, type Json, type JsonObject, withoutEmpty } from "../../types/json.ts";
@@ -29,8 +36,7 @@ const asJson = (struct: Encodable): Json => decodeJson(decode(encode(struct)));
 
 function localFields(json: Json | undefined): Fields {
   const fields = requireLocal(asFields(json));
-  if (["Namespace", "Partition"].some((name) => (fields.text(name) || "default") !== "default"))
-    throw new Malformed("namespaces and partitions are Consul Enterprise features");
+  if (enterpriseField(fields) !== undefined) throw new Malformed("namespaces and partitions are Consul Enterprise features");
   return fields;
 }
 

@@ -14,6 +14,7 @@ import { packed, Unpacker } from "../../rpc/packed.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Json, JsonObject } from "../../types/json.ts";
 import { decodeJson, encodeJson, encodeTime, nanoseconds, type Struct, structs, timeField } from "./values.ts";
+import { enterpriseField } from "./records.ts";
 
 export function encodeEntryRecord({ entry, createIndex, modifyIndex }: ConfigEntryRecord): Encodable {
   const struct = {
@@ -30,8 +31,8 @@ export function encodeEntryRecord({ entry, createIndex, modifyIndex }: ConfigEnt
 /** An entry may not state its `kind`. Throws `Malformed`, also for a kind that is left out. */
 export function decodeEntryRecord(value: Value, kind: string): ConfigEntryRecord {
   const fields = new Fields(value instanceof Uint8Array ? new Unpacker(value).next() : value);
-  for (const field of ["Namespace", "Partition"])
-    if ((fields.text(field) || "default") !== "default") throw new Malformed(`${field} is a feature of Consul Enterprise`);
+  const field = enterpriseField(fields);
+  if (field !== undefined) throw new Malformed(`${field} is a feature of Consul Enterprise`);
   const Sources = structs(fields, "Sources").map((source) => ({
     ...(decodeJson(source.map) as JsonObject),
     LegacyCreateTime: timeField(source, "LegacyCreateTime") ?? null,

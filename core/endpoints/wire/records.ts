@@ -83,6 +83,11 @@ export function requireLocal(fields: Fields): Fields {
   return fields;
 }
 
+/** Returns the field that names a namespace or a partition other than the default one. */
+export function enterpriseField(fields: Fields): string | undefined {
+  return ["Namespace", "Partition"].find((name) => (fields.text(name) || "default") !== "default");
+}
+
 // ---- structs.Node
 
 export function encodeNode(node: NodeRecord): Struct {

@@ -23,6 +23,7 @@ import {
   rootsOf,
   settingsOf,
   trustDomainFor,
+  withColons,
 } from "../../../core/agent/extension.ts";
 import {
   type AclApi,
@@ -39,7 +40,7 @@ import {
 } from "../../../core/plugin/mod.ts";
 import type { CaProvider, CaProviderOptions } from "./provider.ts";
 import { leafNames, refusal, requestedId } from "./names.ts";
-import { leafValidity, newAuthorityNames, withColons } from "./roots.ts";
+import { leafValidity, newAuthorityNames } from "./roots.ts";
 import { type CaApi, type Issued, remoteCa, type ServedCa } from "./rpc.ts";
 import { SigningLimit } from "./signing-limit.ts";
 

@@ -17,6 +17,7 @@ import {
   type ServerContext,
   settingsOf,
   topics,
+  withColons,
 } from "../../../core/agent/extension.ts";
 import {
   type AgentConfig,
@@ -27,7 +28,7 @@ import {
   type Timer,
 } from "../../../core/plugin/mod.ts";
 import type { CaProvider } from "./provider.ts";
-import { newCa, newAuthorityNames, pruned, rootOf, succeeding, withColons } from "./roots.ts";
+import { newCa, newAuthorityNames, pruned, rootOf, succeeding } from "./roots.ts";
 import { signIntermediateCall } from "./rpc.ts";
 
 const tidyInterval: Millis = 3_600_000;

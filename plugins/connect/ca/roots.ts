@@ -10,6 +10,7 @@ import {
   settingsOf,
   trustDomainFor,
   validFor,
+  withColons,
 } from "../../../core/agent/extension.ts";
 import {
   type Certificates,
@@ -112,10 +113,6 @@ export function newAuthorityNames(
   rank: "pri" | "sec",
 ): ReturnType<typeof authorityNames> {
   return authorityNames(trustDomainFor(clusterId), `${rank}-${toHex(crypto.randomBytes(4))}`);
-}
-
-export function withColons(hex: string): string {
-  return hex.replace(/..(?!$)/g, "$&:");
 }
 
 /** How long a replaced root stays trusted. */
