@@ -15,6 +15,11 @@ export interface ReadOptions {
   readonly datacenter?: string;
   readonly token?: string;
   /**
+   * The `lastContact` above which the caller of a stale read will reject the answer. The store then
+   * uses no source that could be older than this without knowing it.
+   */
+  readonly maxStale?: Millis;
+  /**
    * Aborted when the client no longer needs the answer. A read that waits for a leader or for a
    * server then ends within a moment, and rejects with `cancelled`. `readShared` ignores this field
    * and uses the one in {@link Blocking}.

@@ -34,8 +34,8 @@ export interface InstanceName {
   readonly service: string;
 }
 
-/** The reason why a subscription has ended. */
-export type Ending = "cancelled" | "replaced" | "permissions-changed" | "too-slow" | "no-leader";
+/** The reason why a subscription has ended. With "hidden", the token may not read the service. */
+export type Ending = "cancelled" | "replaced" | "permissions-changed" | "too-slow" | "no-leader" | "hidden";
 
 /** One reply of a subscription. A client must not show its changes before a reply has an index. */
 export interface Events {

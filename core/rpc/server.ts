@@ -44,9 +44,10 @@ export interface RpcCall {
   readonly cancel: Cancel;
   /**
    * Sends a reply before the last one, and waits while the caller does not read. Only for methods
-   * whose callers expect that. Undefined for a call within the process.
+   * whose callers expect that. Only on a yamux stream, because elsewhere `cancel` does not tell
+   * that the caller has gone.
    */
-  readonly push?: (body: Encodable) => Promise<void>;
+  readonly push?: ((body: Encodable) => Promise<void>) | undefined;
 }
 
 export interface RpcServerOptions {
@@ -394,7 +395,7 @@ class Server implements RpcServer {
     cancel: Cancel,
   ): Promise<readonly Bytes[] | undefined> {
     try {
-      const push = (reply: Encodable): Promise<void> => send(stream, encodeResponse(request, "", reply));
+      const push = "cancel" in stream ? (reply: Encodable) => send(stream, encodeResponse(request, "", reply)) : undefined;
       const body = await handler(new Fields(request.args), { method: request.method, from: stream.remote, cancel, push });
       return encodeResponse(request, "", body);
     } catch (error) {

@@ -48,6 +48,7 @@ const statuses: Readonly<Record<Ending, Status>> = {
   // With this code, unlike "aborted", a client keeps its instances while it asks again.
   "too-slow": { code: code.resourceExhausted, message: "The subscription was closed, because it was read too slowly" },
   "no-leader": { code: code.unavailable, message: "No cluster leader" },
+  hidden: { code: code.unknown, message: "Permission denied" },
 };
 
 const encoding: ChangeEncoding = {

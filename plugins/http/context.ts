@@ -157,7 +157,8 @@ function sharedRead<Kind extends QueryKind>(
   const shown = options.showConsistency ? effectiveConsistency(said) : undefined;
   // `cancel` and `token` are left out, because this read is kept for later requests.
   const { cancel: _, token: _token, ...where } = options.parameters.options;
-  const asked: ReadOptions = { ...where, consistency };
+  const { maxStale } = options.parameters;
+  const asked: ReadOptions = { ...where, consistency, ...(maxStale > 0 && !isCached && { maxStale }) };
   const { query, layout = "", render, list, parts, renderLong } = options;
   const route = request.path.slice(0, request.path.length - request.rest.length);
   const onError = (error: unknown): HttpReply => errorReply(error, options.errorsCarryIndex ? unknownMeta : []);

@@ -142,6 +142,11 @@ describe("a materialized view at a client agent", () => {
       const expected = { status: 200, body, backend: "streaming", index, filtered: "true" };
       assert.deepEqual(await reply(client, `index=${index}&wait=10ms`, token), expected);
     }
+    assert.deepEqual(
+      await reply(client, "stale&index=1&wait=10ms"),
+      await reply(server, "stale"),
+      "a hidden service has no view",
+    );
     const waiting = reply(client, `index=${index}`, token);
     await call(`DELETE token/${AccessorID}`);
     assert.equal((await waiting).status, 403);

@@ -65,7 +65,11 @@ class ViewCluster {
   /** The log indexes that consistent reads have proved to be committed, and when. */
   readonly #proved: { readonly index: LogIndex; readonly at: Millis }[] = [{ index: 0, at: 0 }];
 
+  /** With ACLs, a restore also ends subscriptions as a change of permissions. So some have none. */
+  readonly #hasAcls: boolean;
+
   constructor(seed: number) {
+    this.#hasAcls = seed % 3 !== 0;
     this.world = new World(seed);
     this.hosts = machines(this.world, 3).hosts;
   }
@@ -104,7 +108,7 @@ class ViewCluster {
   #settings(): object {
     return {
       retry_join: this.hosts.map(({ address }) => address),
-      acl: { enabled: true, default_policy: "allow", tokens: { initial_management: "root" } },
+      acl: { enabled: this.#hasAcls, default_policy: "allow", tokens: { initial_management: "root" } },
     };
   }
 
@@ -116,7 +120,7 @@ class ViewCluster {
       const result = apply(index, ...rest);
       const hidden = catalog.evaluate<"aclPolicy">({ kind: "aclPolicy", by: "id", value: policyId }).answer?.description;
       const { answer } = catalog.evaluate<"checkedInstances">(query);
-      this.#states.set(index, summaryOf(answer.filter(({ node }) => node.node !== hidden)));
+      this.#states.set(index, summaryOf(answer.filter(({ node }) => !this.#hasAcls || node.node !== hidden)));
       server.applied = index;
       return result;
     };
@@ -199,8 +203,8 @@ class Operator {
     const [cluster, random] = [this.#cluster, this.#random];
     const [node, id, choice] = [nodes[below(random, nodes.length)] as string, `web${below(random, 4)}`, below(random, 16)];
     if (choice === 0) return cluster.hide(node);
-    if (choice === 1) return this.#saveOrRestore();
-    if (choice < 5) return cluster.write({ kind: "deregister", node, serviceId: choice === 2 ? "" : id, checkId: "", now: 0 });
+    if (choice < 3) return this.#saveOrRestore();
+    if (choice < 6) return cluster.write({ kind: "deregister", node, serviceId: choice === 3 ? "" : id, checkId: "", now: 0 });
     // A new address changes all instances of the node. Long ones take several replies.
     const output = `${++this.#serial} `.padEnd(below(random, 2) === 0 ? 8 : 17_000);
     return cluster.write(registerChecked(node, id, output, `10.9.0.${1 + below(random, 2)}`));
@@ -229,11 +233,13 @@ class Readers {
   constructor(cluster: ViewCluster, random: Random, pauseMax: Millis) {
     this.#cluster = cluster;
     const pause = (max: Millis) => () => sleep(cluster.world, between(random, 0, max));
+    // A read with the default consistency ends a view that is behind, which could hide an error.
+    const hasDefaultReads = below(random, 2) === 0;
     this.#running = Promise.all([
-      this.#repeat("default", pause(pauseMax), { watcher: 0 }),
-      this.#repeat("stale", pause(pauseMax), { watcher: 1 }),
-      this.#repeat("default", pause(pauseMax + 300), {}),
+      this.#repeat("stale", pause(pauseMax), { watcher: 0 }),
       this.#repeat("stale", pause(3000), { keepsView: true }),
+      hasDefaultReads && this.#repeat("default", pause(pauseMax), { watcher: 1 }),
+      hasDefaultReads && this.#repeat("default", pause(pauseMax + 300), {}),
     ]);
     this.#running.catch(() => this.#cancel.abort());
   }

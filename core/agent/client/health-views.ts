@@ -5,13 +5,22 @@
  *   blocking, or `keepsView`   starts a view if there is none
  *   any other read             uses a view if there is one
  *
- * A stale read that blocks or has `keepsView` trusts the view. Each other read first asks a server
- * for the index of the service, with its own consistency, and uses the view if that has the index.
+ * A stale read that blocks or has `keepsView` trusts the view, unless it has a low `maxStale`. Each
+ * other read first asks a server for the index of the service, with its own consistency, and uses
+ * the view if that has the index.
  *
  * Invariant: a view exists only while its subscription does. When that ends, its readers ask a
  * server as if there were no views. So errors, retries and outages have only one implementation.
  */
-import { type Blocking, type ReadMeta, type ReadOptions, type Shared, type SharedRead, waitOf } from "../../api/store.ts";
+import {
+  type Blocking,
+  type ReadMeta,
+  type ReadOptions,
+  type Shared,
+  type SharedRead,
+  viewStalenessMax,
+  waitOf,
+} from "../../api/store.ts";
 import type { QueryKind, QueryOf } from "../../catalog/model/queries.ts";
 import type { CheckedInstance } from "../../catalog/model/records.ts";
 import { selectInstances } from "../../catalog/query/instances.ts";
@@ -57,8 +66,11 @@ export interface HealthViewsOptions {
   readonly limits?: { readonly viewsMax: number; readonly bytesMax: number };
 }
 
-/** The limits for all views together. The bytes include their renderings. */
-const limitsDefault = { viewsMax: 4096, bytesMax: 256 * 1024 * 1024 };
+/**
+ * The limits for all views together. Each view takes one of the 4,096 streams of a connection, and
+ * calls need the others. The bytes include the renderings.
+ */
+const limitsDefault = { viewsMax: 2048, bytesMax: 256 * 1024 * 1024 };
 /** How many renderings of one view are kept. Queries with other tags or filters have their own. */
 const renderingsMax = 64;
 /** So many instances are rendered in one go. */
@@ -70,7 +82,7 @@ const ageMin: Millis = 1_800_000;
 const sweepInterval: Millis = 60_000;
 const snapshotTimeout: Millis = 60_000;
 /** How long a read waits for a change of which a server has told it. */
-const catchUpTimeout: Millis = 500;
+const catchUpTimeout: Millis = 250;
 /** No view starts for this long after a failure, and for longer if a server lacks the method. */
 const retryAfter: Millis = 5000;
 const unsupportedRetryAfter: Millis = 300_000;
@@ -176,7 +188,8 @@ export class HealthViews {
     const deadline = begun + asked + between(random, 0, asked * jitterShare);
     entry.usedAt = begun;
     if (!(await this.#passes(entry, { minIndex: 0, deadline: begun + snapshotTimeout, cancel }))) this.#end(entry, "too-slow");
-    const isTrusted = request.options.consistency === "stale" && (minIndex > 0 || request.keepsView === true);
+    const { consistency, maxStale = viewStalenessMax } = request.options;
+    const isTrusted = consistency === "stale" && maxStale >= viewStalenessMax && (minIndex > 0 || request.keepsView === true);
     let meta = isTrusted ? view.meta : await this.#confirm(entry, request.options, cancel);
     if (meta !== undefined && minIndex > 0) {
       const hasChanged = await this.#passes(entry, { minIndex, deadline, cancel });
@@ -243,15 +256,17 @@ export class HealthViews {
     const known = this.#renderings.get(key);
     if (known !== undefined) return known.made;
     const made = this.#inTurns(renderSteps(request, entry.view.instances(), entry.view.meta));
-    if (entry.rendered.size >= renderingsMax || key.length > cacheKeyLengthMax) return made;
+    if (key.length > cacheKeyLengthMax) return made;
+    if (entry.rendered.size >= renderingsMax) this.#forgetRenderings(entry);
     const rendering: Rendering = { entry, made, now: undefined };
     this.#renderings.set(key, rendering);
     entry.rendered.add(key);
     const keep = (shared: Shared<{ readonly bytes?: number }>): void => {
       if (this.#renderings.get(key) !== rendering) return;
       if (request.keepsView) rendering.now = shared;
-      entry.renderedBytes += shared.rendered.bytes ?? 0;
-      this.#charge(entry, shared.rendered.bytes ?? 0);
+      const { bytes = entry.view.bytes } = shared.rendered;
+      entry.renderedBytes += bytes;
+      this.#charge(entry, bytes);
     };
     // The readers get the error, such as that of an invalid filter.
     made.then(keep, () => {});

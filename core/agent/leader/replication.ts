@@ -22,7 +22,7 @@ import type { EpochMillis, LogIndex, Millis } from "../../types/ids.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
 
 /** The options of all reads at the primary datacenter. */
-export type ReplicationReadOptions = Required<ReadOptions>;
+export type ReplicationReadOptions = Required<Omit<ReadOptions, "maxStale">>;
 
 /** One round. */
 export interface ReplicationRound<Table extends string> {

@@ -98,7 +98,6 @@ class Source {
   /** Further instances to read, of which there may be too many to look at in one turn. */
   #listed: Place[] = [];
   #index: LogIndex = 0;
-  #isReading = false;
 
   constructor(feed: Feed, catalog: Catalog, turns: SharedTurns) {
     this.#feed = feed;
@@ -122,8 +121,8 @@ class Source {
 
   #readSoon(index: LogIndex): void {
     this.#index = index;
-    if (this.#isReading) return;
-    this.#isReading = true;
+    if (this.#feed.isBehind) return;
+    this.#feed.isBehind = true;
     this.#read().catch((error: unknown) => this.#feed.ended.abort(error));
   }
 
@@ -142,7 +141,7 @@ class Source {
       feed.stage(key, belongs ? instance : undefined);
       if (this.#turns.over) await this.#turns.next();
     }
-    this.#isReading = false;
+    feed.isBehind = false;
     // A restore may have replaced the state meanwhile, and its watchers are told only later.
     if (this.#state.changed) feed.ended.abort(replaced);
     if (!feed.ended.aborted) feed.publish(this.#index);

@@ -43,6 +43,8 @@ export class Feed {
   readonly ended: CancelSource = new CancelSource();
   /** Its index is 0 until the instances are known. */
   latest: Update = { index: 0, changes: [], offset: 0 };
+  /** Set by the source while it has changes that it has not published. */
+  isBehind = false;
   readonly #staged = new Map<string, { readonly fresh: Change | undefined; readonly removal: Change | undefined }>();
   readonly #encoding: ChangeEncoding;
 

@@ -22,7 +22,7 @@ import { decodeQueryOptions, requestDatacenter } from "../../../endpoints/wire/q
 import type { Timer } from "../../../ports/clock.ts";
 import type { RpcCall } from "../../../rpc/server.ts";
 import type { Cancel } from "../../../types/cancel.ts";
-import { AgentError, assert, rejected } from "../../../types/errors.ts";
+import { AgentError, rejected } from "../../../types/errors.ts";
 import { FairSemaphore } from "../../../types/fair-semaphore.ts";
 import type { LogIndex, Millis } from "../../../types/ids.ts";
 import { type Steps, visitAll } from "../../../types/steps.ts";
@@ -76,7 +76,7 @@ class SubscribeHandlers {
   }
 
   async subscribe(args: Fields, { from, cancel, push }: RpcCall): Promise<Ending> {
-    assert(push !== undefined, "subscriptions come from the server port");
+    if (push === undefined) throw rejected("Cannot subscribe on a connection without yamux");
     const subject = this.#subjectOf(args);
     if (!this.#hasLeader()) return "no-leader";
     if (!this.#places.take(from.host))
@@ -96,21 +96,21 @@ class SubscribeHandlers {
     const { consistency, token } = decodeQueryOptions(args);
     await store.fresh(consistency, cancel);
     const caller = await acl.resolve(token, cancel);
-    const meta = seesWhole(caller, subject)
-      ? store.meta(this.#options.catalog.instances.indexOf(queryOf(subject)))
-      : await this.#filteredMeta(subject, token, cancel);
+    const meta = await this.#metaOf(subject, caller, { token, cancel });
     const fresh = consistency === "stale" ? meta : { ...meta, knownLeader: true, lastContact: 0 };
     return encodeServiceIndex({ meta: fresh, permissions: caller.authorizer.id });
   }
 
   async #serve(
     subject: Subject,
-    { token, cancel, push }: { token: string } & Required<Omit<RpcCall, "method" | "from">>,
+    { token, cancel, push }: { readonly token: string; readonly cancel: Cancel; readonly push: NonNullable<RpcCall["push"]> },
   ): Promise<Ending> {
     const { acl, store } = this.#options;
     // A server that has just started must not say that a service is empty.
     await store.fresh("stale", cancel);
     const caller = await acl.resolve(token, cancel);
+    // The work for the feed, and its time, would depend on a service that the caller may not see.
+    if (!caller.authorizer.allows("service", "read", subject.service)) return "hidden";
     const permissions = caller.authorizer.id;
     let [isFiltered, isInSnapshot] = [false, true];
     const send = (changes: readonly Change[], index: LogIndex): Promise<void> =>
@@ -121,12 +121,12 @@ class SubscribeHandlers {
         isFiltered = caller.accessor !== anonymous.accessor;
       },
       instances: async (instances) => (instances.length === 0 ? undefined : send(instances, 0)),
-      endOfSnapshot: async (instances, index) => {
-        // The feed's index would tell when a hidden instance has changed.
-        const meta = seesWhole(caller, subject) ? undefined : await this.#filteredMeta(subject, token, cancel);
-        isFiltered ||= meta?.isFiltered === true;
+      endOfSnapshot: async (instances, index, isCurrent) => {
+        // The feed's index counts hidden instances, and misses changes that touched none.
+        const meta = await this.#metaOf(subject, caller, { token, cancel });
+        isFiltered ||= meta.isFiltered === true;
         isInSnapshot = false;
-        return send(instances, Math.min(index, meta?.index ?? index));
+        return send(instances, isCurrent() ? meta.index : Math.min(index, meta.index));
       },
       *update(changes, { index }) {
         for (const { batch, isLast } of batchesOf(changes, replyBytes)) yield send(batch, isLast ? index : 0);
@@ -134,12 +134,18 @@ class SubscribeHandlers {
     });
   }
 
-  /** The metadata of the answer that a token gets which may not read everything. */
-  async #filteredMeta(subject: Subject, token: string, cancel: Cancel): Promise<ReadMeta> {
+  /** The metadata that the caller would get with the instances from this server. */
+  async #metaOf(
+    subject: Subject,
+    { authorizer }: Caller,
+    { token, cancel }: { readonly token: string; readonly cancel: Cancel },
+  ): Promise<ReadMeta> {
+    const { store, catalog, aclStore } = this.#options;
     const query = queryOf(subject);
+    if (seesAll(authorizer, requiredPermissions(query, false))) return store.meta(catalog.instances.indexOf(query));
     const options: ReadOptions = { consistency: "stale", token };
     const request = { key: readKey(query, options, ["index"]), query, options, render: () => ({}), renderLong: skipAll };
-    return (await this.#options.aclStore.readShared(request, { minIndex: 0, wait: 0, cancel })).meta;
+    return (await aclStore.readShared(request, { minIndex: 0, wait: 0, cancel })).meta;
   }
 
   #subjectOf(args: Fields): Subject {
@@ -163,10 +169,6 @@ class SubscribeHandlers {
       if (!hadLeader && !hasLeader) this.#subscriptions.endAll("no-leader");
     });
   }
-}
-
-function seesWhole({ authorizer }: Caller, subject: Subject): boolean {
-  return seesAll(authorizer, requiredPermissions(queryOf(subject), false));
 }
 
 function* skipAll(items: Iterable<unknown>): Steps<object> {

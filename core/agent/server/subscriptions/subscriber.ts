@@ -17,8 +17,11 @@ export interface EventWriter {
   readonly cancel: Cancel;
   /** Writes a part of the snapshot. */
   instances(instances: readonly Change[], index: LogIndex): Promise<void>;
-  /** Writes the last part of the snapshot, which may be empty, and its end. */
-  endOfSnapshot(instances: readonly Change[], index: LogIndex): Promise<void>;
+  /**
+   * Writes the last part of the snapshot, which may be empty, and its end. `isCurrent` tells
+   * whether the source of the feed still has these instances.
+   */
+  endOfSnapshot(instances: readonly Change[], index: LogIndex, isCurrent: () => boolean): Promise<void>;
   /**
    * Yields after it has begun each write. `changes` is the same array for all subscribers who see
    * the whole update. `before` is the index of the update before.
@@ -61,8 +64,9 @@ export class Subscriber {
     const feed = this.#feed;
     feed.subscribers.add(this.#notify);
     const { cancel } = this.#writer;
-    cancel.addEventListener("abort", () => this.end("cancelled"));
-    if (cancel.aborted) this.end("cancelled");
+    const onCancel = (): void => this.end("cancelled");
+    cancel.addEventListener("abort", onCancel);
+    if (cancel.aborted) onCancel();
     try {
       while (this.#position.index === 0) await this.#advance();
       if (this.#ended.aborted) throw this.#ended.reason;
@@ -72,6 +76,8 @@ export class Subscriber {
       if (reason instanceof Error) throw reason;
       return reason as Ending;
     } finally {
+      // The stream may stay open, and this subscriber's position would keep all later updates.
+      cancel.removeEventListener("abort", onCancel);
       feed.subscribers.delete(this.#notify);
       if (feed.subscribers.size === 0) feed.ended.abort("cancelled");
     }
@@ -110,7 +116,7 @@ export class Subscriber {
     const { latest } = this.#feed;
     if (this.#position !== latest) await this.#sent(writer.instances(part.splice(0), index));
     while (this.#position !== latest) await this.#sendNext();
-    await this.#sent(writer.endOfSnapshot(part, latest.index));
+    await this.#sent(writer.endOfSnapshot(part, latest.index, () => this.#feed.latest === latest && !this.#feed.isBehind));
   }
 
   async #sendNext(): Promise<void> {

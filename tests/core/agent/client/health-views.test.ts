@@ -18,6 +18,7 @@ import { assert, describe, it } from "../../../support/harness.ts";
 import { fc } from "../../../support/property.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
 import { anyCommand, anyGatewayCommand, register } from "../../catalog/random-commands.ts";
+import { parseEntry } from "../../../../core/connect/entry-rules.ts";
 
 type Query = Partial<QueryOf<"checkedInstances">>;
 type Answer = Shared<{ readonly instances: readonly CheckedInstance[] }>;
@@ -69,13 +70,13 @@ function clientWith({ limits, error }: Pick<HealthViewsOptions, "limits"> & { er
   const start = (
     query: Query,
     consistency: Consistency,
-    more: { minIndex?: number; keepsView?: true; datacenter?: string } = {},
+    more: { minIndex?: number; keepsView?: true; datacenter?: string; maxStale?: number } = {},
   ) => {
-    const { minIndex = 0, keepsView, datacenter = "" } = more;
+    const { minIndex = 0, keepsView, datacenter = "", maxStale } = more;
     const request = {
       key: JSON.stringify([query, consistency]),
       query: { kind: "checkedInstances", service: "web", passingOnly: false, ...query } as const,
-      options: { consistency, datacenter },
+      options: { consistency, datacenter, ...(maxStale && { maxStale }) },
       render: (instances: unknown) => ({ instances }),
       ...(keepsView && { keepsView }),
     };
@@ -86,6 +87,7 @@ function clientWith({ limits, error }: Pick<HealthViewsOptions, "limits"> & { er
     clock,
     views,
     sent,
+    serve,
     start,
     settled,
     async apply(...commands: readonly Command[]): Promise<void> {
@@ -161,6 +163,24 @@ describe("a materialized view", () => {
     await client.settled();
     assert.equal((await answer)?.rendered.instances.length, 2);
     assert.deepEqual(client.sent.calls, ["Health.Subscribe", "Health.ServiceIndex"]);
+  });
+
+  it("answers a watcher with a low max_stale only after a server has told its last contact", async () => {
+    const client = clientWith();
+    await client.apply(register("n0"), register("n1", {}));
+    await client.lookUp();
+    for (const maxStale of [60_000, 59_000])
+      await Promise.all([client.start({}, "stale", { minIndex: 1, maxStale }), client.settled()]);
+    assert.deepEqual(client.sent.calls, ["Health.Subscribe", "Health.ServiceIndex"]);
+  });
+
+  it("starts at the catalog's index, also if that has moved without a change of the instances", async () => {
+    const client = clientWith();
+    await client.apply(register("n1", { connectNative: true }));
+    await client.lookUp({ through: "connect" });
+    await client.apply({ kind: "configEntryPut", entry: parseEntry({ Kind: "terminating-gateway", Name: "tg" }) });
+    const query = { kind: "checkedInstances", service: "WEB", through: "connect", passingOnly: false } as const;
+    assert.equal((await client.lookUp(query))?.meta.index, client.catalog.evaluate(query).index);
   });
 
   it("leaves consistent reads, other datacenters and queries that need other tables to the servers", async () => {
@@ -240,5 +260,26 @@ describe("the views of a client agent", () => {
     const client = clientWith({ error: new AgentError("permission-denied", { message: "ACL not found" }) });
     await client.lookUp();
     assert.notEqual(await client.lookUp(), undefined);
+  });
+});
+
+describe("a server", () => {
+  it("refuses a subscription on a connection that would not tell it when the caller has gone", async () => {
+    await assert.rejects(clientWith().serve("Health.Subscribe", { ServiceName: "web" }, {}), /without yamux/);
+  });
+
+  it("lets go of a subscriber that reads too slowly, although its stream stays open", async () => {
+    const client = clientWith();
+    const listeners = new Set<unknown>();
+    const cancel = {
+      aborted: false,
+      reason: undefined,
+      addEventListener: (_: string, listener: unknown) => void listeners.add(listener),
+      removeEventListener: (_: string, listener: unknown) => void listeners.delete(listener),
+    };
+    const ended = client.serve("Health.Subscribe", { ServiceName: "web" }, { cancel, push: () => new Promise(() => {}) });
+    for (let port = 1; port < 40; port++) await client.apply(register("n1", { port, tags: ["x".repeat(300_000)] }));
+    assert.equal(new Fields(await ended).text("Ending"), "too-slow");
+    assert.equal(listeners.size, 0);
   });
 });
