@@ -135,26 +135,17 @@ export class Fields {
 }
 
 export function textMapOf(value: Value, name: string): Record<string, string> {
-  // fromEntries defines the properties, so that "__proto__" is a key like any other.
-  return Object.fromEntries(entriesOf(value, name, textOrEmpty));
-}
-
-/** Reads the entries of a map of text to lists of text, in the order in which they were written. */
-export function textListsOf(value: Value, name: string): readonly (readonly [string, readonly string[]])[] {
-  return entriesOf(value, name, textsOf);
-}
-
-function entriesOf<Item>(value: Value, name: string, read: (item: TextOrValue, name: string) => Item): [string, Item][] {
-  if (value === null) return [];
+  if (value === null) return {};
   if (!isMap(value)) throw new Malformed(`${name} is not a map`);
-  const entries: [string, Item][] = [];
-  const add = (item: TextOrValue, key: string): void => void entries.push([key, read(item, name)]);
+  const entries: [string, string][] = [];
+  const add = (item: TextOrValue, key: string): void => void entries.push([key, textOrEmpty(item, name)]);
   if (value instanceof DecodedMap) value.forEachText(add);
   else value.forEach(add);
-  return entries;
+  // fromEntries defines the properties, so that "__proto__" is a key like any other.
+  return Object.fromEntries(entries);
 }
 
-function textsOf(value: TextOrValue | undefined, name: string): readonly string[] {
+export function textsOf(value: TextOrValue | undefined, name: string): readonly string[] {
   if (value === undefined || value === null) return [];
   if (!Array.isArray(value)) throw new Malformed(`${name} is not a list`);
   return typeof value[0] === "string" ? value : value.map((item) => textOrEmpty(item, name));

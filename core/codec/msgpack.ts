@@ -488,6 +488,17 @@ export class DecodedMap implements ValueMap {
     for (let at = 0; at < this.slots.length; at += entrySlots) visit(this.#textAt(at), this.#keyAt(at));
   }
 
+  /** Like `forEachText`, with each value still encoded. Only lists of text need no copy for that. */
+  forEachEncoded(visit: (value: Bytes, key: string) => void): void {
+    const { input, slots } = this;
+    const reader = new Reader(input, 0, Number.POSITIVE_INFINITY);
+    for (let at = 0; at < slots.length; at += entrySlots) {
+      const start = slots[at + 2] as number;
+      const bytes = slots[at + 3] === rawList ? input.subarray(start, reader.endOfRawList(start)) : encode(this.#valueAt(at));
+      visit(bytes, this.#keyAt(at));
+    }
+  }
+
   forEach(visit: (value: Value, key: string, map: ValueMap) => void): void {
     this.#asMap().forEach(visit);
   }
@@ -648,6 +659,12 @@ class Reader {
       texts[index] = textIn(this.#bytes, this.#take(length), length);
     }
     return texts;
+  }
+
+  endOfRawList(start: number): number {
+    this.at = start;
+    this.#skipRawList();
+    return this.at;
   }
 
   /** Skips the next value and returns true if it is a list of raw values, and not empty. */

@@ -4,8 +4,8 @@ import { catalogCheckType } from "../definitions/check-kind.ts";
 import type { CommandResult, DeregisterCommand, RegisterCommand } from "../catalog/model/commands.ts";
 import type { ItemOf, Selection } from "../catalog/model/queries.ts";
 import type { CheckFields, LeaderTime, ServiceRecord } from "../catalog/model/records.ts";
-import { type Fields, textListsOf } from "../codec/fields.ts";
-import { type Encodable, encodeList, type Value } from "../codec/msgpack.ts";
+import type { Fields } from "../codec/fields.ts";
+import { type Encodable, encodeList } from "../codec/msgpack.ts";
 import { compareAsUtf8 } from "../types/bytes.ts";
 import { type Call, done, type HandlerContext, type NamedHandler, readCall, write, writeCall } from "./dispatch/method.ts";
 import { filteredList, listAnswers, type ReadMethod, readHandler, readHandlers } from "./dispatch/read-method.ts";
@@ -33,6 +33,7 @@ import {
   requireLocal,
   withoutIndexes,
 } from "./wire/records.ts";
+import { decodeServiceEntries, encodeServiceEntry } from "./wire/service-list.ts";
 import { encodeMap, listOrNil, pointer, stringMapField, type Struct, structs, textList } from "./wire/values.ts";
 import { rejected } from "../types/errors.ts";
 
@@ -140,12 +141,12 @@ export const services: ReadMethod<"services"> = {
   encode: (query, datacenter) => encodeSelection(query, datacenter),
   decode: (fields, datacenter) => ({ kind: "services", ...decodeNodeMeta(fields, datacenter), ...decodeFilter(fields) }),
   encodeAnswer: (found) => ({ Services: new Map(found.map(({ service, tags }) => [service, tags])) }),
-  decodeAnswer: (fields) => byName(decodeServiceTags(fields.value("Services"))),
+  decodeAnswer: (fields) => byName(decodeServiceEntries(fields.value("Services"))),
   list: {
     field: "Services",
     isMap: true,
-    encodeItem: ({ service, tags }) => [service, tags],
-    decodeItem: (entry) => decodeServiceTags(entry)[0] as ItemOf<"services">,
+    encodeItem: encodeServiceEntry,
+    decodeItem: (entry) => decodeServiceEntries(entry)[0] as ItemOf<"services">,
     // Go's maps have no order.
     arrange: () => byName,
   },
@@ -167,19 +168,8 @@ function decodeNodeMeta(fields: Fields, datacenter: string): Pick<Selection, "no
   return nodeMeta === undefined ? {} : { nodeMeta };
 }
 
-function decodeServiceTags(tagsOf: Value): readonly ItemOf<"services">[] {
-  return textListsOf(tagsOf, "Services").map(([service, tags]) => ({ service, tags: inOrder(tags, compareAsUtf8) }));
-}
-
 function byName(found: readonly ItemOf<"services">[]): readonly ItemOf<"services">[] {
-  return inOrder(found, (left, right) => compareAsUtf8(left.service, right.service));
-}
-
-/** Our servers send sorted lists, and to check that costs less than half of sorting them again. */
-function inOrder<Item>(items: readonly Item[], compare: (left: Item, right: Item) => number): readonly Item[] {
-  for (let at = 1; at < items.length; at++)
-    if (compare(items[at - 1] as Item, items[at] as Item) > 0) return [...items].sort(compare);
-  return items;
+  return [...found].sort((left, right) => compareAsUtf8(left.service, right.service));
 }
 
 // ---- Instances of a service

@@ -113,8 +113,16 @@ function services(context: ApiContext, request: HttpRequest, parameters: ReadPar
   });
 }
 
-function serviceTagsJson({ service, tags }: ItemOf<"services">): string {
-  return `${jsonString(service)}:${jsonStrings(tags)}`;
+/** The store returns the same object for a service until one of its instances changes. */
+const writtenServices = new WeakMap<ItemOf<"services">, string>();
+
+function serviceTagsJson(entry: ItemOf<"services">): string {
+  const known = writtenServices.get(entry);
+  if (known !== undefined) return known;
+  // `join` makes one flat string, where a template would keep its parts alive.
+  const json = [jsonString(entry.service), jsonStrings(entry.tags)].join(":");
+  writtenServices.set(entry, json);
+  return json;
 }
 
 function instances(

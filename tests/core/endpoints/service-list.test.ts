@@ -1,0 +1,32 @@
+import { decode, type Encodable, encode, Malformed } from "../../../core/codec/msgpack.ts";
+import { decodeServiceEntries } from "../../../core/endpoints/wire/service-list.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+
+const entriesOf = (list: Encodable) => decodeServiceEntries(decode(encode(list)));
+
+describe("a received list of services", () => {
+  it("has sorted tags, and nil counts as none", () => {
+    assert.deepEqual(entriesOf({ a: ["y", "x"], b: [], c: null }), [
+      { service: "a", tags: ["x", "y"] },
+      { service: "b", tags: [] },
+      { service: "c", tags: [] },
+    ]);
+    assert.deepEqual(entriesOf(null), []);
+    for (const wrong of [{ a: "x" }, { a: [1] }, ["a"]]) assert.throws(() => entriesOf(wrong), Malformed);
+  });
+
+  it("has the same objects as the last one for unchanged services, and nothing else of it", () => {
+    const before = entriesOf({ db: ["v1"], gone: ["v1"], web: ["v1", "v2"] });
+    for (const tags of [["v1", "v3"], ["v1"], ["v1", "v2", "v3"], []]) {
+      const [db, ...others] = entriesOf({ db: ["v1"], web: tags });
+      assert.equal(db, before[0]);
+      assert.deepEqual(others, [{ service: "web", tags }]);
+    }
+  });
+
+  it("is forgotten when too many different entries have arrived", () => {
+    const [before] = entriesOf({ db: ["v1"] });
+    for (let at = 0; at < 5; at++) entriesOf({ [`large-${at}`]: ["x".repeat(1024 * 1024)] });
+    assert.notEqual(entriesOf({ db: ["v1"] })[0], before);
+  });
+});
