@@ -488,7 +488,7 @@ export class DecodedMap implements ValueMap {
     for (let at = 0; at < this.slots.length; at += entrySlots) visit(this.#textAt(at), this.#keyAt(at));
   }
 
-  /** Like `forEachText`, with each value still encoded. Only lists of text need no copy for that. */
+  /** Like `forEachText`, with each value encoded. Only lists of text need no copy for that. */
   forEachEncoded(visit: (value: Bytes, key: string) => void): void {
     const { input, slots } = this;
     const reader = new Reader(input, 0, Number.POSITIVE_INFINITY);
