@@ -21,6 +21,11 @@ export function readKey(query: Query, options: ReadOptions, rendering: readonly 
   return key;
 }
 
+/** Sets the reads of one token apart from those of all others. */
+export function keyForToken(key: string, token = ""): string {
+  return token === "" ? key : `#${token.length}:${token}${key}`;
+}
+
 /**
  * Text begins with its length, and everything else ends with a line break that JSON never contains.
  * So no part can run into the next one. JSON for the whole key would take three times as long.

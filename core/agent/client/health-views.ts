@@ -49,6 +49,8 @@ import { cacheKeyLengthMax } from "../../types/work-limits.ts";
 import type { ServerCalls } from "./calls.ts";
 import { CoalescedReads } from "./coalesced-reads.ts";
 import { MaterializedView } from "./materialized-view.ts";
+import { SharedRenderings } from "../acl/shared-renderings.ts";
+import { keyForToken } from "../../api/read-key.ts";
 
 type Request = SharedRead<QueryKind, object>;
 type HealthRequest = SharedRead<"checkedInstances", object>;
@@ -93,9 +95,20 @@ interface IndexWait extends WaitOptions {
   readonly minIndex: LogIndex;
 }
 
+/** The views that different tokens have of one service share what is equal in them. */
+interface Siblings {
+  readonly key: string;
+  count: number;
+  /** The view that has changed last. The others are about to get the same instances. */
+  latest: MaterializedView | undefined;
+  /** Settles when the last rendering is made. The next one waits, because it may be the same. */
+  rendered: Promise<unknown>;
+}
+
 interface Entry {
   readonly key: string;
   readonly subject: Subject;
+  readonly siblings: Siblings;
   readonly view: MaterializedView;
   /** Aborted with the `Ending`. */
   readonly ended: CancelSource;
@@ -119,8 +132,10 @@ interface Rendering {
 export class HealthViews {
   readonly #options: HealthViewsOptions;
   readonly #entries = new Map<string, Entry>();
-  /** By the key of the request. They end with the next change of their view. */
+  readonly #siblings = new Map<string, Siblings>();
+  /** By the token and the key of the request. They end with the next change of their view. */
   readonly #renderings = new Map<string, Rendering>();
+  readonly #shared = new SharedRenderings();
   readonly #waiters: Waiters<Entry, IndexWait, void>;
   readonly #indexes: CoalescedReads<ServiceIndex>;
   readonly #turns: SharedTurns;
@@ -142,19 +157,19 @@ export class HealthViews {
   }
 
   /** Returns the rendering of an earlier read with `keepsView`, unless the view has changed. */
-  now(key: string): Shared<object> | undefined {
-    const rendering = this.#renderings.get(key);
+  now(key: string, token: string | undefined): Shared<object> | undefined {
+    const rendering = this.#renderings.get(keyForToken(key, token));
     if (rendering !== undefined) rendering.entry.usedAt = this.#options.clock.monotonic();
     return rendering?.now;
   }
 
-  /** The key of the request must contain its token. Returns undefined if no view can answer. */
+  /** Returns undefined if no view can answer. */
   read(request: Request, blocking: Blocking): Promise<Shared<object>> | undefined {
     const { query, options } = request;
     if (query.kind !== "checkedInstances" || !this.#canAnswer(query, options)) return undefined;
     const { token = "" } = options;
     const subject = { service: query.service, isMesh: query.through === "connect" };
-    const key = `${subject.isMesh} ${token.length} ${token}${subject.service}`;
+    const key = keyForToken(keyOf(subject), token);
     const startsView = blocking.minIndex > 0 || request.keepsView === true;
     const entry = this.#entries.get(key) ?? (startsView ? this.#start(key, subject, token) : undefined);
     if (entry === undefined || (!startsView && entry.view.index === 0)) return undefined;
@@ -252,10 +267,14 @@ export class HealthViews {
 
   /** Renders the view as it is now. Equal requests share the result until the view changes. */
   #render(entry: Entry, request: HealthRequest): Promise<Shared<object>> {
-    const { key } = request;
+    const key = keyForToken(request.key, request.options.token);
     const known = this.#renderings.get(key);
     if (known !== undefined) return known.made;
-    const made = this.#inTurns(renderSteps(request, entry.view.instances(), entry.view.meta));
+    const { view, siblings } = entry;
+    const steps = renderSteps(this.#shared.around(request), view.instances(), view.meta);
+    const made = siblings.rendered.then(() => this.#inTurns(steps));
+    // The readers get the error, such as that of an invalid filter.
+    siblings.rendered = made.then(ignore, ignore);
     if (key.length > cacheKeyLengthMax) return made;
     if (entry.rendered.size >= renderingsMax) this.#forgetRenderings(entry);
     const rendering: Rendering = { entry, made, now: undefined };
@@ -268,8 +287,7 @@ export class HealthViews {
       entry.renderedBytes += bytes;
       this.#charge(entry, bytes);
     };
-    // The readers get the error, such as that of an invalid filter.
-    made.then(keep, () => {});
+    made.then(keep, ignore);
     return made;
   }
 
@@ -285,9 +303,16 @@ export class HealthViews {
     const { clock, random, config, calls, isEnabled } = this.#options;
     const now = clock.monotonic();
     if (now < this.#retryAt || key.length > cacheKeyLengthMax || !isEnabled() || !this.#makeRoom(1)) return undefined;
+    const siblings = this.#siblings.get(keyOf(subject)) ?? {
+      key: keyOf(subject),
+      count: 0,
+      latest: undefined,
+      rendered: Promise.resolve(),
+    };
     const entry: Entry = {
       key,
       subject,
+      siblings,
       view: new MaterializedView(subject),
       ended: new CancelSource(),
       waiters: new Set(),
@@ -303,6 +328,8 @@ export class HealthViews {
     entry.server = stream.server;
     stream.ended.catch((error: unknown) => this.#onFailure(entry, error));
     this.#entries.set(key, entry);
+    this.#siblings.set(siblings.key, siblings);
+    siblings.count++;
     this.#sweepLater();
     return entry;
   }
@@ -317,9 +344,10 @@ export class HealthViews {
       this.#end(entry, events);
       return false;
     }
-    const { view } = entry;
+    const { view, siblings } = entry;
     const before = view.bytes;
-    view.apply(events);
+    view.apply(events, siblings.latest);
+    if (events.index > 0) siblings.latest = view;
     if (events.index > 0) this.#forgetRenderings(entry);
     this.#charge(entry, view.bytes - before);
     if (events.index > 0) for (const waiter of entry.waiters) if (waiter.terms.minIndex < view.index) this.#wake(waiter);
@@ -369,6 +397,9 @@ export class HealthViews {
     if (entry.ended.aborted) return;
     entry.ended.abort(ending);
     this.#entries.delete(entry.key);
+    const { siblings } = entry;
+    if (siblings.latest === entry.view) siblings.latest = undefined;
+    if (--siblings.count === 0) this.#siblings.delete(siblings.key);
     this.#forgetRenderings(entry);
     this.#bytes -= entry.view.bytes;
     for (const waiter of entry.waiters) this.#wake(waiter);
@@ -395,6 +426,12 @@ export class HealthViews {
     });
   }
 }
+
+function keyOf({ service, isMesh }: Subject): string {
+  return `${isMesh} ${service}`;
+}
+
+function ignore(): void {}
 
 function* renderSteps(
   { query, render, renderLong }: HealthRequest,

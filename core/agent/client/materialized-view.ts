@@ -6,6 +6,8 @@ import { foldedKey } from "../../catalog/tables/table.ts";
 import type { Events, Subject } from "../../endpoints/subscribe.ts";
 import { OrderedMap } from "../../structures/ordered-map.ts";
 import type { LogIndex } from "../../types/ids.ts";
+import { shareCheckFields, shareServiceFields } from "../../catalog/model/shared-fields.ts";
+import { sameData } from "../../types/same.ts";
 
 export class MaterializedView {
   /** Has the index 0 until the snapshot is complete. */
@@ -32,8 +34,11 @@ export class MaterializedView {
     return this.#shown.size === 0;
   }
 
-  /** The work depends on the changes, and not on the size of the service. */
-  apply({ changes, index, isFiltered, permissions }: Events): void {
+  /**
+   * The work depends on the changes, and not on the size of the service. If `sibling` holds an
+   * equal instance, both views share that object.
+   */
+  apply({ changes, index, isFiltered, permissions }: Events, sibling?: MaterializedView): void {
     const rows = this.#staged ?? (index === 0 ? this.#shown.clone() : this.#shown);
     for (const change of changes) {
       const isRemoval = "id" in change;
@@ -42,7 +47,7 @@ export class MaterializedView {
       const old = rows.get(key);
       this.bytes += (isRemoval ? 0 : sizeOf(change)) - (old === undefined ? 0 : sizeOf(old));
       if (isRemoval) rows.delete(key);
-      else rows.set(key, change);
+      else rows.set(key, compact(change, sibling === undefined ? undefined : sibling.#shown.get(key)));
     }
     this.#staged = index === 0 ? rows : undefined;
     if (index === 0) return;
@@ -57,6 +62,14 @@ export class MaterializedView {
     // The catalog lists terminating gateways last, by their names.
     return this.#subject.isMesh ? all.sort((left, right) => compare(gatewayOf(left), gatewayOf(right))) : all;
   }
+}
+
+/** Returns an instance equal to `fresh` that takes little further memory. */
+function compact(fresh: CheckedInstance, known: CheckedInstance | undefined): CheckedInstance {
+  if (known !== undefined && sameData(known, fresh)) return known;
+  shareServiceFields(fresh.service, fresh.node);
+  for (const check of fresh.checks) shareCheckFields(check, fresh.service);
+  return fresh;
 }
 
 function gatewayOf({ service }: CheckedInstance): string {

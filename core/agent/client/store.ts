@@ -8,7 +8,7 @@
  * Apart from the views, the store keeps no answers. The servers decide on consistency and
  * datacenters.
  */
-import { readKey } from "../../api/read-key.ts";
+import { keyForToken, readKey } from "../../api/read-key.ts";
 import type {
   Blocking,
   Consistency,
@@ -108,8 +108,7 @@ export class ClientStore implements StoreApi {
     request: SharedRead<Kind, Rendered>,
     blocking?: Blocking,
   ): Promise<Shared<Rendered>> {
-    const key = forToken(request.key, request.options.token);
-    const any = { ...request, key } as unknown as SharedRead<QueryKind, object>;
+    const any = request as unknown as SharedRead<QueryKind, object>;
     const cancel = blocking?.cancel ?? request.options.cancel;
     const terms = { minIndex: 0, wait: 0, ...blocking, ...(cancel && { cancel }) };
     return (await (this.views.read(any, terms) ?? this.#shared(any, terms))) as Shared<Rendered>;
@@ -117,7 +116,7 @@ export class ClientStore implements StoreApi {
 
   /** Answers only reads with `keepsView`. */
   sharedNow<Rendered extends object>(key: string, consistency: Consistency, token?: string): Shared<Rendered> | undefined {
-    return consistency === "stale" ? (this.views.now(forToken(key, token)) as Shared<Rendered> | undefined) : undefined;
+    return consistency === "stale" ? (this.views.now(key, token) as Shared<Rendered> | undefined) : undefined;
   }
 
   async write(command: Command, options: WriteOptions = {}): Promise<CommandResult> {
@@ -159,7 +158,9 @@ export class ClientStore implements StoreApi {
     this.#watches.stop(reason);
   }
 
-  #shared(request: SharedRead<QueryKind, object>, blocking: Blocking): Promise<Shared<object>> {
+  /** Only equal secrets share a call, because only servers know their permissions. */
+  #shared(asked: SharedRead<QueryKind, object>, blocking: Blocking): Promise<Shared<object>> {
+    const request = { ...asked, key: keyForToken(asked.key, asked.options.token) };
     if (blocking.minIndex > 0) return this.#watches.wait(request, blocking);
     const ask = (cancel: Cancel | undefined) =>
       this.#rendered({ ...request, options: withCancel(request.options, cancel) }, undefined);
@@ -254,11 +255,6 @@ export class ClientStore implements StoreApi {
 function methodOf(query: Exclude<Query, QueryOf<"byAddress">>): ReadMethod {
   const needsList = query.kind === "nodeServices" && query.mergesDefaults;
   return needsList ? (nodeServiceList as unknown as ReadMethod) : readMethodOf(query.kind);
-}
-
-/** Only servers know which tokens have the same permissions, so only equal secrets share a call. */
-function forToken(key: string, token = ""): string {
-  return token === "" ? key : `#${token.length}:${token}${key}`;
 }
 
 function withCancel(options: ReadOptions, cancel: Cancel | undefined): ReadOptions {

@@ -430,10 +430,8 @@ export class SnapshotReader {
       const service = row as ServiceRecord;
       shareServiceFields(service, this.#tables.nodes.get(foldedKey(service.node)));
     } else if (table === "checks") {
-      const check = row as { -readonly [Field in keyof CheckRecord]: CheckRecord[Field] };
-      const service = this.#tables.services.get(foldedKey(check.node, check.serviceId));
-      check.serviceTags = shared(check.serviceTags, service?.tags);
-      shareCheckFields(check, service);
+      const check = row as CheckRecord;
+      shareCheckFields(check, this.#tables.services.get(foldedKey(check.node, check.serviceId)));
     }
     return shared(row, this.#replaced?.[table].held(row as never));
   }

@@ -70,13 +70,13 @@ function clientWith({ limits, error }: Pick<HealthViewsOptions, "limits"> & { er
   const start = (
     query: Query,
     consistency: Consistency,
-    more: { minIndex?: number; keepsView?: true; datacenter?: string; maxStale?: number } = {},
+    more: { minIndex?: number; keepsView?: true; datacenter?: string; maxStale?: number; token?: string } = {},
   ) => {
-    const { minIndex = 0, keepsView, datacenter = "", maxStale } = more;
+    const { minIndex = 0, keepsView, datacenter = "", maxStale, token = "" } = more;
     const request = {
       key: JSON.stringify([query, consistency]),
       query: { kind: "checkedInstances", service: "web", passingOnly: false, ...query } as const,
-      options: { consistency, datacenter, ...(maxStale && { maxStale }) },
+      options: { consistency, datacenter, token, ...(maxStale && { maxStale }) },
       render: (instances: unknown) => ({ instances }),
       ...(keepsView && { keepsView }),
     };
@@ -226,6 +226,20 @@ describe("a materialized view", () => {
 });
 
 describe("the views of a client agent", () => {
+  it("share one rendering among tokens that see the same instances", async () => {
+    const client = clientWith();
+    await client.apply(...instancesOf("web", 200));
+    const minIndex = client.catalog.lastIndex;
+    const watchers = [];
+    for (const token of ["a", "b", "c"]) {
+      watchers.push(client.start({}, "stale", { minIndex, token }));
+      await client.settled();
+    }
+    await client.apply(register("n1000", { port: 81 }));
+    const answers = await Promise.all(watchers);
+    assert.deepEqual([client.sent.streams, new Set(answers.map((answer) => answer?.rendered)).size], [3, 1]);
+  });
+
   it("make room by ending the least recently used one, but never one with a watcher", async () => {
     const client = clientWith({ limits: { viewsMax: 2, bytesMax: 1e6 } });
     await client.apply(...["a", "b", "c"].flatMap((service) => instancesOf(service, 1)));
