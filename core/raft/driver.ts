@@ -140,6 +140,8 @@ export class RaftDriver {
   #writing: Promise<void> | undefined;
   /** True while the state machine is being replaced. Nothing is applied meanwhile. */
   #replacing = false;
+  /** Set while a backlog waits for its next slice. Other inputs must not bring that forward. */
+  #applyAgain: Timer | undefined;
   #saving: Promise<SnapshotMeta> | undefined;
   /** The machine asked for a snapshot that could not be started yet. */
   #snapshotDue = false;
@@ -444,6 +446,7 @@ export class RaftDriver {
   /** The state-machine lane. */
   #apply(): void {
     if (this.#replacing || this.#machine.appliedIndex === this.#machine.applicableIndex) return;
+    if (this.#applyAgain !== undefined) return;
     const first = this.#clock.monotonic();
     for (let begun = first; begun - first < applyTimeMax; ) {
       const entries = this.#machine.takeCommitted(undefined, applyEntriesMax);
@@ -460,8 +463,13 @@ export class RaftDriver {
     this.#takeDueSnapshot();
     for (const event of this.#machine.takeEvents()) this.#onEvent(event);
     // If more entries wait, let everything else that is ready run first.
-    if (this.#machine.appliedIndex < this.#machine.applicableIndex) this.#clock.after(0, () => this.feed({ kind: "wake" }));
+    if (this.#machine.appliedIndex < this.#machine.applicableIndex) this.#applyAgain = this.#clock.after(0, this.#onApplyAgain);
   }
+
+  readonly #onApplyAgain = (): void => {
+    this.#applyAgain = undefined;
+    this.#queueTurn();
+  };
 
   #refusal(waiting: number): AgentError | undefined {
     if (!this.#running) return new AgentError("closed", { message: "The agent is not running" });
@@ -567,6 +575,7 @@ export class RaftDriver {
     this.#timer?.cancel();
     this.#timer = undefined;
     this.#snapshotAgain?.cancel();
+    this.#applyAgain?.cancel();
     void this.#transfer.stop(); // `stop` waits for it
     this.#requests.rejectAll(code, message);
   }

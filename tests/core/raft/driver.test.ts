@@ -74,6 +74,27 @@ describe("a Raft driver that is alone", () => {
     await driver.stop();
   });
 
+  it("lets timers run between two slices of a backlog, however many inputs arrive", async () => {
+    const clock = new VirtualClock();
+    let [slices, spent] = [0, 0];
+    clock.monotonic = () => spent;
+    const apply = (entries: readonly unknown[]) => {
+      if (entries.length === 1) [slices, spent] = [slices + 1, spent + 10];
+      return entries;
+    };
+    const { driver } = await openSingle({ clock, driver: { apply } });
+    await settle();
+    const all = Promise.all(Array.from({ length: 5 }, () => driver.propose(new Uint8Array(60_000))));
+    await settle();
+    driver.feed({ kind: "wake" });
+    await settle();
+    assert.equal(slices, 1);
+    await clock.advance(0);
+    await all;
+    assert.equal(slices, 5);
+    await driver.stop();
+  });
+
   it("writes what was proposed while a write was out as one batch", async () => {
     const store = new SlowStore();
     const { driver } = await openSingle({ store });
