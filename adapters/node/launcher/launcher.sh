@@ -34,11 +34,12 @@ size_heap() {
 
 # These commands run long. A small young generation is no slower, and 5,000 waiting clients need a
 # third less memory. V8 would let the old generation grow to four times its live data before it
-# collects. Any such flag slows the start of Node, though.
+# collects, and its four helper threads would crowd out the main one on a small machine. Any such
+# flag slows the start of Node, though.
 case $* in
   agent* | console* | "connect proxy"* | rendezvous*)
     size_heap
-    exec node --heap-growing-percent=50 --max-semi-space-size=4 $_heap "$_script" "$@" ;;
+    exec node --v8-pool-size=1 --heap-growing-percent=50 --max-semi-space-size=4 $_heap "$_script" "$@" ;;
 esac
 
 # Node parses all certificates at its start if this variable is set, which takes longer than a whole

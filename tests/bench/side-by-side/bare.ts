@@ -13,7 +13,7 @@ export interface Server {
 
 /** The flags of the agent that bear on the bare server. */
 const flagsByRuntime: Readonly<Record<string, readonly string[]>> = {
-  node: ["--heap-growing-percent=50", "--max-semi-space-size=4"],
+  node: ["--v8-pool-size=1", "--heap-growing-percent=50", "--max-semi-space-size=4"],
   bun: [],
   deno: ["run", "--allow-all"],
 };
