@@ -11,9 +11,10 @@ import { memoryOf } from "./process.ts";
 import { type Catalog, checksOf, type Instance, instancesPerNode, inventCatalog, seeded } from "./production/catalog.ts";
 import { operationsOfNode } from "./production/deployment.ts";
 import { call } from "./production/http.ts";
-import { figure, peakOf, probeStallsEvery } from "./production/meters.ts";
+import { figure, peakOf } from "./production/meters.ts";
 import { evenly, inParallel } from "./production/pace.ts";
 import { exchange, openConnection } from "./raw-client.ts";
+import { longestStall } from "./stalls.ts";
 import { put, startServer, type Terms } from "./terms.ts";
 
 const [keysAtFullScale, watchersAtFullScale] = [1_000_000, 4000];
@@ -23,8 +24,8 @@ const value = Buffer.alloc(100, "x").toString("base64");
 const operationsMax = 128;
 /** One transaction is encoded while the server applies the other. More would count as a stall. */
 const writers = 2;
-/** Milliseconds. */
-const [probeInterval, settled] = [10, 2000];
+/** Milliseconds until the work that follows a load is done. */
+const settled = 2000;
 
 const keyOf = (at: number): string => `apps/app-${Math.floor(at / 1000)}/settings/${at}`;
 
@@ -36,7 +37,7 @@ export async function* scale(terms: Terms): AsyncGenerator<Figure> {
   yield* growth(server, { what: "key", count: keys }, () => setKeys(server, keys));
   yield* growth(server, { what: "instance", count: catalog.instances.length }, () => register(server, catalog));
   yield figure("memory with all data", "MiB", memoryOf(server.pid) / 1024);
-  yield* timed(server, "2,000 changes in 10 s", () => change(server, catalog));
+  yield* timed(server, "1,000 changes in 5 s", () => change(server, catalog));
   yield* timed(server, "saving a snapshot", () => succeed(server, "GET", "/v1/snapshot"));
   yield figure("peak memory", "MiB", peakOf(server));
 
@@ -54,11 +55,10 @@ export async function* scale(terms: Terms): AsyncGenerator<Figure> {
 }
 
 async function* timed(server: RunningAgent, name: string, work: () => Promise<unknown>): AsyncGenerator<Figure> {
-  const stall = probeStallsEvery(probeInterval, server);
   const began = performance.now();
-  await work();
+  const stall = await longestStall(server.ports.http, work);
   yield figure(name, "s", (performance.now() - began) / 1000);
-  yield figure(`${name}: longest stall`, "ms", await stall());
+  yield figure(`${name}: longest stall`, "ms", stall);
 }
 
 async function* growth(
@@ -91,8 +91,8 @@ function register(server: RunningAgent, catalog: Catalog): Promise<void> {
 
 /** Checks that fail, spread over the catalog. */
 function change(server: RunningAgent, { instances }: Catalog): Promise<void> {
-  const count = 2000;
-  return evenly({ count, seconds: 10 }, (at) => {
+  const count = 1000;
+  return evenly({ count, seconds: 5 }, (at) => {
     const instance = instances[Math.floor((at * instances.length) / count)] as Instance;
     const { Node, Address } = instance.node;
     const Check = { ...checksOf(instance)[0], Status: "critical" };

@@ -51,11 +51,6 @@ export class Meter {
  * this, and tells the longest wait in milliseconds. That includes stalls of the machine.
  */
 export function probeStalls(agent: RunningAgent): () => Promise<number> {
-  return probeStallsEvery(200, agent);
-}
-
-/** A stall can be longer than the longest wait by `interval`, which is in milliseconds. */
-export function probeStallsEvery(interval: number, agent: RunningAgent): () => Promise<number> {
   let isProbing = true;
   const probe = async (): Promise<number> => {
     let longest = 0;
@@ -63,7 +58,7 @@ export function probeStallsEvery(interval: number, agent: RunningAgent): () => P
       const began = performance.now();
       await call(agent, "GET", "/v1/agent/nothing-here");
       longest = Math.max(longest, performance.now() - began);
-      await pause(interval);
+      await pause(200);
     }
     return longest;
   };
