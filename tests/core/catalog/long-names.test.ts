@@ -30,3 +30,13 @@ describe("a name with the characters that separate the parts of keys", () => {
     assert.deepEqual(counts(), [0, 0]);
   });
 });
+
+describe("the count of service names", () => {
+  it("has each name once, whatever its case, its instances and the names that begin with it", () => {
+    const rig = new Rig();
+    const before = rig.catalog.countServiceNames();
+    for (const [at, service] of ["web", "WEB", "web", "web\0", "web\u0001", "web-2"].entries())
+      rig.apply(registration(`n${at}`, { service: serviceFields("s", { service }) }));
+    assert.equal(rig.catalog.countServiceNames() - before, 4);
+  });
+});
