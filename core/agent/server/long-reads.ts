@@ -8,9 +8,9 @@
  * began. Only one job runs at a time, so the memory for one answer is enough for all.
  *
  * If a long list is watched, each write would start it again, without end. So answers for watchers
- * take at most half of the time: after each such job, there is a pause as long as the job took. The
- * next job then shows all writes since. A request for the current state does not wait for that
- * pause.
+ * take at most half of the time: after each such job, there is a pause as long as the job took.
+ * Jobs that are shorter than a turn share a pause. The next job then shows all writes since. A
+ * request for the current state does not wait for that pause.
  */
 import type { Catalog } from "../../catalog/catalog.ts";
 import { answerOf, type LongEvaluation, type QueryKind } from "../../catalog/model/queries.ts";
@@ -23,6 +23,7 @@ import type { LogIndex, Millis } from "../../types/ids.ts";
 import { late } from "../../time/late-cancel.ts";
 import { inTurns, Turns } from "../../time/turns.ts";
 import type { Steps } from "../../types/steps.ts";
+import { turnMax } from "../../types/work-limits.ts";
 
 /**
  * The maximum numbers of waiting jobs. Each one has somebody who waits for its answer. One change
@@ -126,6 +127,8 @@ export class LongReads {
     this.#working = true;
     this.#timer?.cancel();
     const turns = new Turns(clock);
+    /** The time spent for watchers since the last pause. */
+    let worked: Millis = 0;
     for (let job = this.#next(); job !== undefined; job = this.#next()) {
       const begun = clock.monotonic();
       const isWatched = job.latest > begun;
@@ -137,7 +140,12 @@ export class LongReads {
         this.#fail(job, error);
       }
       const ended = clock.monotonic();
-      if (isWatched) this.#pauseEnd = ended + pauseShare * (ended - begun);
+      if (isWatched) worked += ended - begun;
+      // A timer waits for at least a millisecond, which is much longer than one token's filter.
+      if (worked >= turnMax || (worked > 0 && this.#waiting.length === 0)) {
+        this.#pauseEnd = ended + pauseShare * worked;
+        worked = 0;
+      }
       // A job that ends within its first turn never pauses, and a thousand of them may be waiting.
       if (this.#waiting.length > 0 && turns.over) await turns.next();
     }
