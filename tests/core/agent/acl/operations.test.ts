@@ -1,4 +1,5 @@
 /** Tokens between agents: at the server port, on the way to the leader, and in repairs. */
+import { isMap } from "../../../../core/codec/msgpack.ts";
 import { after, before } from "node:test";
 import type { AgentHandle } from "../../../../adapters/compose/embed.ts";
 import { encodeUserEvent } from "../../../../core/agent/events/payload.ts";
@@ -67,7 +68,7 @@ describe("a server whose default token may do everything", () => {
       if (
         await rpc.call(port(), method, args).then(
           // A repair carries its error inside the reply.
-          (reply) => !(reply instanceof Map && reply.has("Code")),
+          (reply) => !(isMap(reply) && reply.has("Code")),
           () => false,
         )
       )
