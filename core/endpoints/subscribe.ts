@@ -20,6 +20,8 @@ import { type Struct, structs } from "./wire/values.ts";
 
 export const subscribeMethod = "Health.Subscribe";
 export const serviceIndexMethod = "Health.ServiceIndex";
+/** Stands for the permissions of all tokens that may read every node and every service. */
+export const readsEverything = "*";
 
 /** The subject of a subscription. */
 export interface Subject {

@@ -125,6 +125,22 @@ describe("a materialized view at a client agent", () => {
     }
   });
 
+  it("serves a read with another token only while that may read everything, too", async () => {
+    await using rig = await start({ acl: aclConfig.acl });
+    const { server, client, reply } = rig;
+    const call = aclApi((path, init) => server.fetch(path, init));
+    const everything = 'node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }';
+    const { ID } = await call("PUT policy", { Name: "p", Rules: everything });
+    const { SecretID: token } = await call("PUT token", { Policies: [{ ID }] });
+    const whole = await reply(client, "index=1", managementSecret);
+    assert.deepEqual(await reply(client, "", token), { ...whole, backend: "streaming" });
+    await call(`PUT policy/${ID}`, { Name: "p", Rules: `${everything} node "n" { policy = "deny" }` });
+    for (const other of [token, "", "unknown"]) {
+      const [{ status, body, backend }, expected] = [await reply(client, "stale", other), await reply(server, "stale", other)];
+      assert.deepEqual([status, body.includes("10.0.0.1"), backend], [expected.status, false, expected.backend]);
+    }
+  });
+
   it("does not show by its index that a hidden instance has changed, and ends with its token", async () => {
     await using rig = await start({ acl: aclConfig.acl });
     const { server, client, reply } = rig;

@@ -3,11 +3,11 @@
  * token may read. A subscription keeps it current, so a server sends changes instead of lists.
  *
  *   blocking, or `keepsView`   starts a view if there is none
- *   any other read             uses a view if there is one
+ *   any other read             uses its token's view, or else a complete view of another token
  *
  * A stale read that blocks or has `keepsView` trusts the view, unless it has a low `maxStale`. Each
  * other read first asks a server for the index of the service, with its own consistency, and uses
- * the view if that has the index.
+ * the view if that has the index, and was filtered with the permissions that the reader has now.
  *
  * Invariant: a view exists only while its subscription does. When that ends, its readers ask a
  * server as if there were no views. So errors, retries and outages have only one implementation.
@@ -31,6 +31,7 @@ import {
   decodeEvents,
   type Ending,
   encodeSubject,
+  readsEverything,
   type ServiceIndex,
   type Subject,
   serviceIndexCall,
@@ -51,6 +52,7 @@ import { CoalescedReads } from "./coalesced-reads.ts";
 import { MaterializedView } from "./materialized-view.ts";
 import { SharedRenderings } from "../acl/shared-renderings.ts";
 import { keyForToken } from "../../api/read-key.ts";
+import { BoundedMap } from "../../types/bounded-map.ts";
 
 type Request = SharedRead<QueryKind, object>;
 type HealthRequest = SharedRead<"checkedInstances", object>;
@@ -75,6 +77,7 @@ export interface HealthViewsOptions {
 const limitsDefault = { viewsMax: 2048, bytesMax: 256 * 1024 * 1024 };
 /** How many renderings of one view are kept. Queries with other tags or filters have their own. */
 const renderingsMax = 64;
+const restrictedMax = 4096;
 /** So many instances are rendered in one go. */
 const shortListMax = 128;
 /** A view ends after this time without readers, because each change costs its server something. */
@@ -101,6 +104,8 @@ interface Siblings {
   count: number;
   /** The view that has changed last. The others are about to get the same instances. */
   latest: MaterializedView | undefined;
+  /** A view from which no permission hides anything. */
+  complete: Entry | undefined;
   /** Settles when the last rendering is made. The next one waits, because it may be the same. */
   rendered: Promise<unknown>;
 }
@@ -108,6 +113,7 @@ interface Siblings {
 interface Entry {
   readonly key: string;
   readonly subject: Subject;
+  readonly token: string;
   readonly siblings: Siblings;
   readonly view: MaterializedView;
   /** Aborted with the `Ending`. */
@@ -135,6 +141,8 @@ export class HealthViews {
   readonly #siblings = new Map<string, Siblings>();
   /** By the token and the key of the request. They end with the next change of their view. */
   readonly #renderings = new Map<string, Rendering>();
+  /** Tokens that may not read everything. To ask a server about them again would be in vain. */
+  readonly #restricted = new BoundedMap<string, boolean>(restrictedMax);
   readonly #shared = new SharedRenderings();
   readonly #waiters: Waiters<Entry, IndexWait, void>;
   readonly #indexes: CoalescedReads<ServiceIndex>;
@@ -171,7 +179,7 @@ export class HealthViews {
     const subject = { service: query.service, isMesh: query.through === "connect" };
     const key = keyForToken(keyOf(subject), token);
     const startsView = blocking.minIndex > 0 || request.keepsView === true;
-    const entry = this.#entries.get(key) ?? (startsView ? this.#start(key, subject, token) : undefined);
+    const entry = this.#entries.get(key) ?? (startsView ? this.#start(key, subject, token) : this.#completeFor(subject, token));
     if (entry === undefined || (!startsView && entry.view.index === 0)) return undefined;
     return this.#answer(entry, request as unknown as HealthRequest, blocking).finally(() => this.#release(entry));
   }
@@ -189,6 +197,10 @@ export class HealthViews {
       this.#end(entry, "cancelled");
     }
     this.#waiters.stop();
+  }
+
+  #completeFor(subject: Subject, token: string): Entry | undefined {
+    return this.#restricted.get(token) ? undefined : this.#siblings.get(keyOf(subject))?.complete;
   }
 
   #canAnswer({ near, mergesDefaults, through }: QueryOf<"checkedInstances">, { consistency, datacenter }: ReadOptions): boolean {
@@ -236,9 +248,12 @@ export class HealthViews {
     const { consistency, token = "" } = options;
     const ask = (shared: Cancel | undefined) =>
       call(serviceIndexCall(entry.subject), { consistency, token, ...(shared && { cancel: shared }) });
-    const found = await this.#indexes.read(`${consistency} ${entry.key}`, cancel, ask).catch((error: unknown) => {
-      if (!failedWith(error, "unknown-method")) throw error;
-    });
+    const found = await this.#indexes
+      .read(consistency + keyForToken(entry.siblings.key, token), cancel, ask)
+      .catch((error: unknown) => {
+        if (!failedWith(error, "unknown-method")) throw error;
+      });
+    if (found !== undefined && found.permissions !== readsEverything) this.#restricted.set(token, true);
     if (found === undefined || found.permissions !== view.permissions || found.meta.index < before) return undefined;
     const deadline = clock.monotonic() + catchUpTimeout;
     if (await this.#passes(entry, { minIndex: found.meta.index - 1, deadline, cancel })) return found.meta;
@@ -267,7 +282,7 @@ export class HealthViews {
 
   /** Renders the view as it is now. Equal requests share the result until the view changes. */
   #render(entry: Entry, request: HealthRequest): Promise<Shared<object>> {
-    const key = keyForToken(request.key, request.options.token);
+    const key = keyForToken(request.key, entry.token);
     const known = this.#renderings.get(key);
     if (known !== undefined) return known.made;
     const { view, siblings } = entry;
@@ -307,11 +322,13 @@ export class HealthViews {
       key: keyOf(subject),
       count: 0,
       latest: undefined,
+      complete: undefined,
       rendered: Promise.resolve(),
     };
     const entry: Entry = {
       key,
       subject,
+      token,
       siblings,
       view: new MaterializedView(subject),
       ended: new CancelSource(),
@@ -348,6 +365,7 @@ export class HealthViews {
     const before = view.bytes;
     view.apply(events, siblings.latest);
     if (events.index > 0) siblings.latest = view;
+    if (view.permissions === readsEverything) siblings.complete = entry;
     if (events.index > 0) this.#forgetRenderings(entry);
     this.#charge(entry, view.bytes - before);
     if (events.index > 0) for (const waiter of entry.waiters) if (waiter.terms.minIndex < view.index) this.#wake(waiter);
@@ -399,6 +417,7 @@ export class HealthViews {
     this.#entries.delete(entry.key);
     const { siblings } = entry;
     if (siblings.latest === entry.view) siblings.latest = undefined;
+    if (siblings.complete === entry) siblings.complete = undefined;
     if (--siblings.count === 0) this.#siblings.delete(siblings.key);
     this.#forgetRenderings(entry);
     this.#bytes -= entry.view.bytes;

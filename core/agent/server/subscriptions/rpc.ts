@@ -14,6 +14,7 @@ import {
   encodeRemoval,
   encodeServiceIndex,
   queryOf,
+  readsEverything,
   type Subject,
   serviceIndexMethod,
   subscribeMethod,
@@ -98,7 +99,7 @@ class SubscribeHandlers {
     const caller = await acl.resolve(token, cancel);
     const meta = await this.#metaOf(subject, caller, { token, cancel });
     const fresh = consistency === "stale" ? meta : { ...meta, knownLeader: true, lastContact: 0 };
-    return encodeServiceIndex({ meta: fresh, permissions: caller.authorizer.id });
+    return encodeServiceIndex({ meta: fresh, permissions: permissionsOf(caller, subject) });
   }
 
   async #serve(
@@ -111,7 +112,7 @@ class SubscribeHandlers {
     const caller = await acl.resolve(token, cancel);
     // The work for the feed, and its time, would depend on a service that the caller may not see.
     if (!caller.authorizer.allows("service", "read", subject.service)) return "hidden";
-    const permissions = caller.authorizer.id;
+    const permissions = permissionsOf(caller, subject);
     let [isFiltered, isInSnapshot] = [false, true];
     const send = (changes: readonly Change[], index: LogIndex): Promise<void> =>
       push(encodeEvents(changes, { index: isInSnapshot ? 0 : index, isFiltered, permissions }));
@@ -137,12 +138,12 @@ class SubscribeHandlers {
   /** The metadata that the caller would get with the instances from this server. */
   async #metaOf(
     subject: Subject,
-    { authorizer }: Caller,
+    caller: Caller,
     { token, cancel }: { readonly token: string; readonly cancel: Cancel },
   ): Promise<ReadMeta> {
     const { store, catalog, aclStore } = this.#options;
     const query = queryOf(subject);
-    if (seesAll(authorizer, requiredPermissions(query, false))) return store.meta(catalog.instances.indexOf(query));
+    if (permissionsOf(caller, subject) === readsEverything) return store.meta(catalog.instances.indexOf(query));
     const options: ReadOptions = { consistency: "stale", token };
     const request = { key: readKey(query, options, ["index"]), query, options, render: () => ({}), renderLong: skipAll };
     return (await aclStore.readShared(request, { minIndex: 0, wait: 0, cancel })).meta;
@@ -169,6 +170,10 @@ class SubscribeHandlers {
       if (!hadLeader && !hasLeader) this.#subscriptions.endAll("no-leader");
     });
   }
+}
+
+function permissionsOf({ authorizer }: Caller, subject: Subject): string {
+  return seesAll(authorizer, requiredPermissions(queryOf(subject), false)) ? readsEverything : authorizer.id;
 }
 
 function* skipAll(items: Iterable<unknown>): Steps<object> {
