@@ -32,6 +32,11 @@ export class VirtualClock implements Clock {
     return this.#timers.length;
   }
 
+  /** Lets `time` pass as a computation does: no timer fires. */
+  skip(time: number): void {
+    this.#now += time;
+  }
+
   /** Lets `time` pass. After each timer, the promises that it has settled are handled. */
   async advance(time: number): Promise<void> {
     const until = this.#now + time;

@@ -106,8 +106,6 @@ interface Siblings {
   latest: MaterializedView | undefined;
   /** A view from which no permission hides anything. */
   complete: Entry | undefined;
-  /** Settles when the last rendering is made. The next one waits, because it may be the same. */
-  rendered: Promise<unknown>;
 }
 
 interface Entry {
@@ -143,6 +141,8 @@ export class HealthViews {
   readonly #renderings = new Map<string, Rendering>();
   /** Tokens that may not read everything. To ask a server about them again would be in vain. */
   readonly #restricted = new BoundedMap<string, boolean>(restrictedMax);
+  /** The last rendering under way, by the key of its request alone. */
+  readonly #making = new Map<string, Promise<unknown>>();
   readonly #shared = new SharedRenderings();
   readonly #waiters: Waiters<Entry, IndexWait, void>;
   readonly #indexes: CoalescedReads<ServiceIndex>;
@@ -218,6 +218,8 @@ export class HealthViews {
     const { consistency, maxStale = viewStalenessMax } = request.options;
     const isTrusted = consistency === "stale" && maxStale >= viewStalenessMax && (minIndex > 0 || request.keepsView === true);
     let meta = isTrusted ? view.meta : await this.#confirm(entry, request.options, cancel);
+    // The reader has seen something that the view has not, such as an instance that came and went.
+    if (minIndex > view.index) meta = undefined;
     if (meta !== undefined && minIndex > 0) {
       const hasChanged = await this.#passes(entry, { minIndex, deadline, cancel });
       // A wait without news ends with the word of a server, as any other blocking query does.
@@ -285,11 +287,7 @@ export class HealthViews {
     const key = keyForToken(request.key, entry.token);
     const known = this.#renderings.get(key);
     if (known !== undefined) return known.made;
-    const { view, siblings } = entry;
-    const steps = renderSteps(this.#shared.around(request), view.instances(), view.meta);
-    const made = siblings.rendered.then(() => this.#inTurns(steps));
-    // The readers get the error, such as that of an invalid filter.
-    siblings.rendered = made.then(ignore, ignore);
+    const made = this.#make(request, entry.view);
     if (key.length > cacheKeyLengthMax) return made;
     if (entry.rendered.size >= renderingsMax) this.#forgetRenderings(entry);
     const rendering: Rendering = { entry, made, now: undefined };
@@ -302,7 +300,20 @@ export class HealthViews {
       entry.renderedBytes += bytes;
       this.#charge(entry, bytes);
     };
-    made.then(keep, ignore);
+    // The readers get the error, such as that of an invalid filter.
+    made.then(keep, () => {});
+    return made;
+  }
+
+  /** Waits for an equal request of another token, whose result may be the same. */
+  #make(request: HealthRequest, view: MaterializedView): Promise<Shared<object>> {
+    const { key } = request;
+    const steps = renderSteps(this.#shared.around(request), view.instances(), view.meta);
+    const make = (): Promise<Shared<object>> => this.#inTurns(steps);
+    const made = this.#making.get(key)?.then(make, make) ?? make();
+    const forget = (): void => void (this.#making.get(key) === made && this.#making.delete(key));
+    this.#making.set(key, made);
+    made.then(forget, forget);
     return made;
   }
 
@@ -323,7 +334,6 @@ export class HealthViews {
       count: 0,
       latest: undefined,
       complete: undefined,
-      rendered: Promise.resolve(),
     };
     const entry: Entry = {
       key,
@@ -449,8 +459,6 @@ export class HealthViews {
 function keyOf({ service, isMesh }: Subject): string {
   return `${isMesh} ${service}`;
 }
-
-function ignore(): void {}
 
 function* renderSteps(
   { query, render, renderLong }: HealthRequest,

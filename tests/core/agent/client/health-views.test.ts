@@ -214,14 +214,21 @@ describe("a materialized view", () => {
     );
   });
 
+  it("leaves a watcher to the servers that has seen a later index than the view", async () => {
+    const client = clientWith();
+    await client.apply(register("n1", {}));
+    await Promise.all([client.start({}, "stale", { minIndex: 7 }), client.settled()]);
+    assert.deepEqual(client.sent.calls, ["Health.Subscribe", "Health.ServiceNodes 7"]);
+  });
+
   it("hands its watchers to a server when gossip reports its own as failed", async () => {
     const client = clientWith();
     await client.apply(register("n1", {}));
-    const watcher = client.start({}, "stale", { minIndex: 7 });
+    const watcher = client.start({}, "stale", { minIndex: 1 });
     await client.settled();
     client.views.serverFailed("s1");
     await watcher;
-    assert.deepEqual(client.sent.calls, ["Health.Subscribe", "Health.ServiceNodes 7"]);
+    assert.deepEqual(client.sent.calls, ["Health.Subscribe", "Health.ServiceNodes 1"]);
   });
 });
 
@@ -240,6 +247,26 @@ describe("the views of a client agent", () => {
     assert.deepEqual([client.sent.streams, new Set(answers.map((answer) => answer?.rendered)).size], [3, 1]);
   });
 
+  it("render different queries of one service side by side", async () => {
+    const client = clientWith();
+    await client.apply(...instancesOf("web", 200));
+    await client.lookUp();
+    const order: string[] = [];
+    function* renderLong() {
+      for (let step = 0; step < 100 && order.length === 0; step++) yield void client.clock.skip(10);
+      return { name: order.push("long") };
+    }
+    const query = { kind: "checkedInstances", service: "web", passingOnly: false } as const;
+    const request = { query, options: { consistency: "stale" }, keepsView: true } as const;
+    const blocking = { minIndex: 0, wait: 0 };
+    const long = client.views.read({ ...request, key: "long", render: () => ({}), renderLong }, blocking);
+    const short = client.views.read({ ...request, key: "short", render: () => ({ name: order.push("short") }) }, blocking);
+    await client.settled();
+    await client.clock.advance(2000);
+    await Promise.all([long, short]);
+    assert.deepEqual(order, ["short", "long"]);
+  });
+
   it("make room by ending the least recently used one, but never one with a watcher", async () => {
     const client = clientWith({ limits: { viewsMax: 2, bytesMax: 1e6 } });
     await client.apply(...["a", "b", "c"].flatMap((service) => instancesOf(service, 1)));
@@ -248,7 +275,8 @@ describe("the views of a client agent", () => {
       await client.clock.advance(1);
     }
     assert.equal(client.sent.calls.length, 3);
-    for (const service of ["a", "c"]) void client.start({ service }, "stale", { minIndex: 99 });
+    for (const service of ["a", "c"])
+      void client.start({ service }, "stale", { minIndex: client.catalog.instances.indexOf({ service }) });
     await client.settled();
     assert.equal(await client.lookUp({ service: "b" }), undefined);
   });
