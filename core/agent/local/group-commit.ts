@@ -5,7 +5,8 @@
  *   change, change, … ──► memory ──► FileChanges ──► disk ──► answers ──► the next group
  *
  * A change never waits in its middle, so it sees the whole effect of those before it. If the disk
- * fails, all changes of the group fail, because a later one may build on an earlier one.
+ * fails, all changes fail that are about the same service or check, because a later one may build
+ * on an earlier one. The others go on.
  */
 import type { CheckRecord } from "../../catalog/model/records.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../definitions/definitions.ts";
@@ -16,8 +17,8 @@ import type { Persisted } from "./persisted.ts";
 const groupSizeMax = 32;
 const openFilesMax = 32;
 
-/** Makes a change in memory, and returns the function that answers its caller. */
-type Member = (files: FileChanges) => (committed: Promise<void>) => void;
+/** Makes a change in memory, and returns the function that answers its caller after the commit. */
+type Member = (files: FileChanges) => () => void;
 
 export class GroupCommit {
   readonly #persisted: Persisted | undefined;
@@ -41,8 +42,9 @@ export class GroupCommit {
     return new Promise((resolve, reject) =>
       group.push((files) => {
         try {
+          const outcome = files.begin();
           const value = change(files);
-          return (committed) => void committed.then(() => resolve(value), reject);
+          return () => (outcome.failure === undefined ? resolve(value) : reject(outcome.failure));
         } catch (error) {
           return () => reject(error);
         }
@@ -55,8 +57,10 @@ export class GroupCommit {
     this.#waiting = undefined;
     return this.#inTurn(async () => {
       const files = new FileChanges();
+      const outcome = files.begin();
       await change(files);
       await files.commit(this.#persisted);
+      if (outcome.failure !== undefined) throw outcome.failure;
     });
   }
 
@@ -66,13 +70,12 @@ export class GroupCommit {
     return turn;
   }
 
-  #commit(group: readonly Member[]): Promise<void> {
+  async #commit(group: readonly Member[]): Promise<void> {
     if (this.#waiting === group) this.#waiting = undefined;
     const files = new FileChanges();
     const answers = group.map((member) => member(files));
-    const committed = files.commit(this.#persisted);
-    for (const answer of answers) answer(committed);
-    return committed;
+    await files.commit(this.#persisted);
+    for (const answer of answers) answer();
   }
 }
 
@@ -81,63 +84,110 @@ export class GroupCommit {
  * which would count as healthy, and no sidecar without its service. The next start drops a check
  * whose service is missing.
  */
-const stages = ["forgetSidecar", "forgetService", "forgetCheck", "saveCheck", "saveService", "saveSidecar"] as const;
+const stages = [
+  "forgetSidecar",
+  "forgetService",
+  "resetCheck",
+  "saveCheck",
+  "forgetCheck",
+  "saveService",
+  "saveSidecar",
+] as const;
 
 type Write = (persisted: Persisted) => Promise<void>;
 
+/** One change of a group. */
+interface Change {
+  /** The services and checks that it is about. */
+  readonly keys: Set<string>;
+  readonly undos: ((files: FileChanges) => void)[];
+  /** The error that has kept it from the disk. */
+  failure: unknown;
+}
+
+const serviceKey = (id: string): string => `service ${id}`;
+const checkKey = (id: string): string => `check ${id}`;
+
 /** The files that one group writes and deletes. */
 export class FileChanges {
-  /** By stage, and then by the ID of the service or check. */
+  /** By stage, and then by the key of the service or check. */
   readonly #writes: Partial<Record<(typeof stages)[number], Map<string, Write>>> = {};
-  readonly #undos: ((files: FileChanges) => void)[] = [];
+  /** The latest comes first. */
+  readonly #changes: Change[] = [];
+
+  /** Begins the change to which the next calls belong. Its failure is known after the commit. */
+  begin(): { readonly failure: unknown } {
+    const change: Change = { keys: new Set(), undos: [], failure: undefined };
+    this.#changes.unshift(change);
+    return change;
+  }
 
   saveService(definition: ServiceDefinition, id: string): void {
     this.#dropService(id);
-    this.#add(definition.isSidecar ? "saveSidecar" : "saveService", id, (persisted) => persisted.saveService(definition, id));
+    this.#add(definition.isSidecar ? "saveSidecar" : "saveService", serviceKey(id), (persisted) =>
+      persisted.saveService(definition, id),
+    );
   }
 
   forgetService(id: string, isSidecar = false): void {
     this.#dropService(id);
-    this.#add(isSidecar ? "forgetSidecar" : "forgetService", id, (persisted) => persisted.forgetService(id));
+    this.#add(isSidecar ? "forgetSidecar" : "forgetService", serviceKey(id), (persisted) => persisted.forgetService(id));
   }
 
   saveCheck(definition: CheckDefinition, record: CheckRecord): void {
-    this.#add("saveCheck", definition.id, (persisted) => persisted.saveCheck(definition, record));
+    const key = checkKey(definition.id);
+    // The new check must not inherit the TTL state of one that this group has removed.
+    if (this.#writes.forgetCheck?.delete(key)) this.#add("resetCheck", key, (persisted) => persisted.forgetCheck(definition.id));
+    this.#add("saveCheck", key, (persisted) => persisted.saveCheck(definition, record));
+    if (record.serviceId !== "") this.#changes[0]?.keys.add(serviceKey(record.serviceId));
   }
 
   forgetCheck(id: string): void {
-    this.#writes.saveCheck?.delete(id);
-    this.#add("forgetCheck", id, (persisted) => persisted.forgetCheck(id));
+    this.#writes.saveCheck?.delete(checkKey(id));
+    this.#add("forgetCheck", checkKey(id), (persisted) => persisted.forgetCheck(id));
   }
 
-  /** `undo` takes a change back if the disk fails. The latest change is taken back first. */
+  /** `undo` takes the change back if it fails. The latest change is taken back first. */
   onFailure(undo: (files: FileChanges) => void): void {
-    this.#undos.unshift(undo);
+    this.#changes[0]?.undos.unshift(undo);
   }
 
+  /** Does not reject if a write fails. The changes that need it get its error. */
   async commit(persisted: Persisted | undefined): Promise<void> {
     if (persisted === undefined) return;
-    const failures: unknown[] = [];
-    const attempt = (write: Write) => write(persisted).catch((error: unknown) => void failures.push(error));
+    const failed = new Set<string>();
+    const attempt = async ([key, write]: readonly [string, Write]): Promise<void> => {
+      if (!failed.has(key)) await write(persisted).catch((error: unknown) => this.#fail(key, error, failed));
+    };
     for (const stage of stages) {
       const writes = this.#writes[stage];
-      if (writes !== undefined && failures.length === 0) await mapConcurrently([...writes.values()], openFilesMax, attempt);
+      if (writes !== undefined) await mapConcurrently([...writes], openFilesMax, attempt);
     }
-    if (failures.length === 0) return;
-    if (this.#undos.length > 0) {
-      const undone = new FileChanges();
-      for (const undo of this.#undos) undo(undone);
-      await undone.commit(persisted).catch(() => undefined); // the first error is the one to report
-    }
-    throw failures[0];
+    const undos = this.#changes.flatMap(({ failure, undos }) => (failure === undefined ? [] : undos));
+    if (undos.length === 0) return;
+    const undone = new FileChanges();
+    undone.begin();
+    for (const undo of undos) undo(undone);
+    await undone.commit(persisted);
   }
 
-  #add(stage: (typeof stages)[number], id: string, write: Write): void {
-    this.#writes[stage] = (this.#writes[stage] ?? new Map<string, Write>()).set(id, write);
+  /** Fails the changes about `key`, and so those about anything else that they are about. */
+  #fail(key: string, error: unknown, failed: Set<string>): void {
+    failed.add(key);
+    for (const change of this.#changes) {
+      if (change.failure !== undefined || !change.keys.has(key)) continue;
+      change.failure = error;
+      for (const other of change.keys) if (!failed.has(other)) this.#fail(other, error, failed);
+    }
+  }
+
+  #add(stage: (typeof stages)[number], key: string, write: Write): void {
+    this.#writes[stage] = (this.#writes[stage] ?? new Map<string, Write>()).set(key, write);
+    this.#changes[0]?.keys.add(key);
   }
 
   #dropService(id: string): void {
-    this.#writes.saveService?.delete(id);
-    this.#writes.saveSidecar?.delete(id);
+    this.#writes.saveService?.delete(serviceKey(id));
+    this.#writes.saveSidecar?.delete(serviceKey(id));
   }
 }

@@ -199,13 +199,34 @@ describe("registrations that wait for the disk together", () => {
     assert.deepEqual([...disk], []);
   });
 
-  it("all fail and leave nothing behind if one file cannot be written", async () => {
+  it("fail one by one, and the one whose file cannot be written leaves nothing behind", async () => {
     const { clock, disk, state, registrations } = overSlowDisk("b");
+    await run(clock, [
+      registrations.registerService(named("a")),
+      assert.rejects(registrations.registerService(named("b")), /no space left/),
+    ]);
+    assert.deepEqual(
+      [[...disk], [...state.services.keys()], [...state.checks.keys()]],
+      [["service:a", "a"], ["a"], ["service:a"]],
+    );
+  });
+
+  it("fail together if one builds on the other", async () => {
+    const { clock, disk, registrations } = overSlowDisk("b");
+    const changes = [registrations.registerService(named("b")), registrations.setServiceMaintenance("b", true, "")];
     await run(
       clock,
-      ["a", "b"].map((id) => assert.rejects(registrations.registerService(named(id)), /no space left/)),
+      changes.map((change) => assert.rejects(change, /no space left/)),
     );
-    assert.deepEqual([...disk, ...state.services.keys(), ...state.checks.keys()], []);
+    assert.deepEqual([...disk], []);
+  });
+
+  it("keep a service's old check on the disk until the one that replaces it is there", async () => {
+    const { clock, disk, registrations } = overSlowDisk("new");
+    await run(clock, [registrations.registerService(web)]);
+    const replaced = { ...web, checks: web.checks.map((check) => ({ ...check, id: "new" })) };
+    await run(clock, [assert.rejects(registrations.registerService(replaced, { replaceExistingChecks: true }), /no space left/)]);
+    assert.deepEqual([...disk], ["service:web", "web"]);
   });
 
   it("are each permitted after those before it, and a refusal fails no other", async () => {
