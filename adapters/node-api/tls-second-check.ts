@@ -5,6 +5,7 @@
  *   (denoland/deno#36248). A copy of a server's certificate with one more byte passes without a key.
  * - It resumes a session as verified, even if the first handshake has only tolerated the peer.
  * - It trusts its own list of CAs beside the given ones.
+ * - It lists a certificate's names without escaping them, so a DNS name can pose as a URI.
  */
 import type { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
@@ -12,7 +13,8 @@ import { BoundedMap } from "../../core/types/bounded-map.ts";
 import type { EpochMillis } from "../../core/types/ids.ts";
 import { builtin } from "./builtin.ts";
 import { badTime, unknownAuthority } from "./go-errors.ts";
-import { chainOf, pathTo } from "./peer-certificate.ts";
+import { chainOf, pathTo, peerOf } from "./peer-certificate.ts";
+import { sameData } from "../../core/types/same.ts";
 
 const crypto = builtin<typeof import("node:crypto")>("node:crypto");
 
@@ -32,9 +34,13 @@ export async function checkAgain(socket: TLSSocket, authorities: readonly string
   const fresh = path.filter((link) => proven.get(hashOf(link)) === undefined);
   if (fresh.length === 0) return;
   if (isResumed) throw new Error("the resumed session has no verified certificate");
-  const { strictFormOf } = await import("../shared/x509-form.ts");
+  const { strictFormOf, urisOf } = await import("../shared/x509-form.ts");
   if (!fresh.every(({ raw }) => raw.length <= certificateBytesMax && raw.equals(strictFormOf(raw))))
     throw new Error("x509: Deno can verify only well-formed certificates of version 3");
+  if (!sameData(peerOf(socket).uris(), urisOf((path[0] as X509Certificate).raw)))
+    throw new Error(
+      "x509: Deno cannot read the alternative names of this certificate. Issue one without commas or quotes in them",
+    );
   for (const link of fresh) proven.set(hashOf(link), true);
 }
 

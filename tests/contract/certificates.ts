@@ -16,3 +16,6 @@ export function tlsOptions(
   const own = who === "nobody" ? {} : { certificatePem: read(`${who}.pem`), keyPem: read(`${who}.key.pem`) };
   return { caPem: [read(who === "chained" ? "chained-ca.pem" : "ca.pem")], ...own, verifyPeer: true, ...options };
 }
+
+/** A client's certificate whose only name is the DNS name "x, URI:spiffe://…", and its CA. */
+export const oddNames = { certificatePem: read("odd-names.pem"), caPem: [read("odd-names-ca.pem")] };

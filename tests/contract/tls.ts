@@ -1,7 +1,7 @@
 import type { ByteStream, SecureStream, TlsOptions } from "../../core/ports/streams.ts";
 import { concat, text, utf8 } from "../../core/types/bytes.ts";
 import { assert, describe } from "../support/harness.ts";
-import { tlsOptions } from "./certificates.ts";
+import { oddNames, tlsOptions } from "./certificates.ts";
 import { pair, readAll } from "./streams.ts";
 import { beyondTimeouts, claim, pattern, rejection, type Subject } from "./subject.ts";
 
@@ -152,6 +152,15 @@ export function tlsContract(subject: Subject<"streams" | "tls">): void {
           [true, false],
         );
       await close();
+    });
+
+    claim(subject, "a DNS name cannot pose as a URI: the peer has no URI, or is refused", async () => {
+      const { certificatePem, caPem } = oddNames;
+      const outcome = await secured(tlsOptions("client", { certificatePem }), tlsOptions("server", { caPem })).then(
+        ({ far, close }) => Promise.resolve(`URIs: ${far.peer?.uris().length}`).finally(close),
+        String,
+      );
+      assert.match(outcome, /^URIs: 0$|cannot read the alternative names/);
     });
 
     claim(subject, "a server that does not verify serves a client without a certificate", async () => {
