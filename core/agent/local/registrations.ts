@@ -62,6 +62,7 @@ export class Registrations implements LocalApi {
   readonly #sidecars = new Set<string>();
   readonly #commits: GroupCommit;
   #runner: ChecksDriver | undefined;
+  #lastTtlWrite: Promise<void> | undefined;
 
   constructor(options: RegistrationsOptions) {
     this.#options = options;
@@ -232,8 +233,11 @@ export class Registrations implements LocalApi {
   async updateTtl(checkId: string, status: "passing" | "warning" | "critical", output: string): Promise<void> {
     if (!["passing", "warning", "critical"].includes(status))
       refuseIf(`Invalid check status: '${status}'. Give passing, warning or critical`);
-    if (this.#runner?.updateTtl(checkId, status, output) === true) return;
-    throw rejected(`CheckID ${JSON.stringify(checkId)} does not have associated TTL`);
+    const before = this.#state.checks.get(checkId)?.check.status;
+    if (this.#runner?.updateTtl(checkId, status, output) !== true)
+      throw rejected(`CheckID ${JSON.stringify(checkId)} does not have associated TTL`);
+    // Otherwise a crash could bring the old status back. A lost heartbeat only ends the TTL sooner.
+    if (status !== before) await this.#lastTtlWrite;
   }
 
   checkRuns(checkId: string): CheckRuns {
@@ -304,7 +308,7 @@ export class Registrations implements LocalApi {
       this.#deferred.delete(checkId);
     }
     const ttl = this.#runner?.definitionOf(checkId)?.ttl ?? 0;
-    if (ttl > 0) void this.#options.persisted?.saveTtlState(checkId, status, output, ttl);
+    if (ttl > 0) this.#lastTtlWrite = this.#options.persisted?.saveTtlState(checkId, status, output, ttl);
   }
 
   /**

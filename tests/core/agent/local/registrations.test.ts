@@ -58,6 +58,26 @@ function registrationsOver(clock: VirtualClock, persisted: Partial<Persisted> | 
   return { state, registrations };
 }
 
+describe("an update of a TTL check", () => {
+  it("is acknowledged only when a new status is on the disk, and a heartbeat at once", async () => {
+    const clock = new VirtualClock();
+    const disk: string[] = [];
+    const saved = (): Promise<void> => Promise.resolve();
+    const saveTtlState: Persisted["saveTtlState"] = (_id, status) =>
+      new Promise((resolve) => void clock.after(1, () => resolve(void disk.push(status))));
+    const { registrations } = registrationsOver(clock, { saveCheck: saved, saveTtlState }, () => ({}));
+    const check = { ...noCheck, id: "app", name: "app", ttl: 10_000 };
+    await registrations.registerCheck(check);
+    const updateTtl = (id: string, status: "passing", output: string): boolean => {
+      registrations.onCheckResult(id, status, output);
+      return true;
+    };
+    registrations.attach({ updateTtl, definitionOf: () => check } as never);
+    await run(clock, [registrations.updateTtl("app", "passing", "").then(() => assert.deepEqual(disk, ["passing"]))]);
+    await registrations.updateTtl("app", "passing", "");
+  });
+});
+
 describe("registrations", () => {
   it("that come while the service is being taken away are there afterwards, with their checks, also on the disk", async () => {
     const clock = new VirtualClock();
