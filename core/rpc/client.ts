@@ -107,14 +107,15 @@ export class RpcClient {
   }
 
   /**
-   * Ends all sessions. Calls in progress reject with `connection-closed`; the next call connects
-   * again.
+   * Ends the sessions with one server, or with all. Calls in progress reject with
+   * `connection-closed`; the next call connects again.
    */
-  disconnect(): void {
-    const sessions = [...this.#sessions.values()];
-    this.#sessions.clear();
+  disconnect(from?: Address): void {
+    const prefix = from === undefined ? "" : `${formatAddress(from)} `;
     const reason = new AgentError("connection-closed", { message: "rpc error making call: EOF" });
-    for (const session of sessions) {
+    for (const [key, session] of this.#sessions) {
+      if (!key.startsWith(prefix)) continue;
+      this.#sessions.delete(key);
       session.then(
         (open) => open.close(reason),
         () => {}, // the callers that were waiting for this connection have received the error

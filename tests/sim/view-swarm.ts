@@ -55,7 +55,7 @@ function atOnce(transform: (content: Bytes) => Bytes) {
 }
 
 /** Three servers and a client agent, with the history of what the readers' token may see. */
-class ViewCluster {
+export class ViewCluster {
   readonly world: World;
   readonly hosts: readonly SimHost[];
   readonly servers: ({ readonly agent: Agent; readonly context: ServerContext; applied: LogIndex } | undefined)[] = [];

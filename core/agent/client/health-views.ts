@@ -220,7 +220,7 @@ export class HealthViews {
     let meta = isTrusted ? view.meta : await this.#confirm(entry, request.options, cancel);
     // The reader has seen something that the view has not, such as an instance that came and went.
     if (minIndex > view.index) meta = undefined;
-    if (meta !== undefined && minIndex > 0) {
+    if (meta !== undefined && minIndex === view.index) {
       const hasChanged = await this.#passes(entry, { minIndex, deadline, cancel });
       // A wait without news ends with the word of a server, as any other blocking query does.
       meta = hasChanged ? view.meta : await this.#confirm(entry, request.options, cancel);

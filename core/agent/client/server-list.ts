@@ -32,8 +32,8 @@ export interface ServerListOptions {
   readonly knowsLeader: (server: KnownServer) => Promise<boolean>;
   /** Returns the number of members in the pool, including this one. */
   readonly clusterSize: () => number;
-  /** Called when the last server was removed. */
-  readonly onEmpty?: (() => void) | undefined;
+  /** Called after a server was removed, because gossip does not name it and it does not answer. */
+  readonly onRemoved?: (server: KnownServer) => void;
 }
 
 const rebalanceInterval: Millis = 120_000;
@@ -123,11 +123,11 @@ export class ServerList {
 
   /** Called when a server cannot be reached. Removes it if gossip no longer names it. */
   unreachable(server: KnownServer): void {
-    const { logger, onEmpty } = this.#options;
+    const { logger, onRemoved } = this.#options;
     if (this.#named.has(keyOf(server)) || !this.#servers.includes(server)) return;
     logger.log("info", "removing server", { server: describe(server) });
     this.#servers = this.#servers.filter((other) => other !== server);
-    if (this.#servers.length === 0) onEmpty?.();
+    onRemoved?.(server);
   }
 
   /** Moves a server that has failed to the end of the list. */

@@ -58,7 +58,20 @@ export class ClientServers {
         .call(address, leaderCall.method, {}, { timeout: pingTimeout })
         .then((reply) => leaderCall.result(reply) !== "")
         .catch(() => false);
-    const servers = new ServerList({ clock, random: random.fork("servers"), logger, ping, knowsLeader, clusterSize, onEmpty });
+    const onRemoved = ({ address }: KnownServer): void => {
+      if (servers.size === 0) onEmpty?.();
+      // Blocking queries at a server that hangs would wait until the connection times out.
+      client.disconnect(address);
+    };
+    const servers: ServerList = new ServerList({
+      clock,
+      random: random.fork("servers"),
+      logger,
+      ping,
+      knowsLeader,
+      clusterSize,
+      onRemoved,
+    });
     this.calls = new ServerCalls({
       client,
       servers,

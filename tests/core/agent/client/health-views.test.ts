@@ -26,7 +26,7 @@ type Answer = Shared<{ readonly instances: readonly CheckedInstance[] }>;
 function clientWith({ limits, error }: Pick<HealthViewsOptions, "limits"> & { error?: AgentError } = {}) {
   const catalog = new Catalog();
   const clock = new VirtualClock();
-  const meta = (index: number) => ({ index, knownLeader: true, lastContact: 0 });
+  const meta = (index: number) => ({ index, knownLeader: true, lastContact: 7 });
   const store = { fresh: async () => {}, meta };
   const aclStore = { readShared: () => assert.fail("without ACLs, nothing is hidden") };
   const handlers = new Map(subscribeHandlers({ clock, acl: withoutAcls, catalog, store, aclStore, datacenter: "dc1" }));
@@ -169,9 +169,12 @@ describe("a materialized view", () => {
     const client = clientWith();
     await client.apply(register("n0"), register("n1", {}));
     await client.lookUp();
-    for (const maxStale of [60_000, 59_000])
-      await Promise.all([client.start({}, "stale", { minIndex: 1, maxStale }), client.settled()]);
-    assert.deepEqual(client.sent.calls, ["Health.Subscribe", "Health.ServiceIndex"]);
+    const answers = [60_000, 59_000].map((maxStale) => client.start({}, "stale", { minIndex: 1, maxStale }));
+    await client.settled();
+    assert.deepEqual(
+      (await Promise.all(answers)).map((answer) => answer?.meta.lastContact),
+      [0, 7],
+    );
   });
 
   it("starts at the catalog's index, also if that has moved without a change of the instances", async () => {
