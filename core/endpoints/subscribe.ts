@@ -10,7 +10,7 @@ import type { ReadMeta } from "../api/store.ts";
 import type { QueryOf } from "../catalog/model/queries.ts";
 import type { CheckedInstance } from "../catalog/model/records.ts";
 import { Fields } from "../codec/fields.ts";
-import { Encoded, encode, type Value } from "../codec/msgpack.ts";
+import { decode, Encoded, encode, type Value } from "../codec/msgpack.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { type Call, readCall } from "./dispatch/method.ts";
@@ -39,9 +39,17 @@ export interface InstanceName {
 /** The reason why a subscription has ended. With "hidden", the token may not read the service. */
 export type Ending = "cancelled" | "replaced" | "permissions-changed" | "too-slow" | "no-leader" | "hidden";
 
+/** The registration or the removal of an instance. */
+export interface Event {
+  readonly node: string;
+  readonly id: string;
+  /** For {@link decodeRegistration}. Undefined for a removal. A view of the reply. */
+  readonly encoded: Bytes | undefined;
+}
+
 /** One reply of a subscription. A client must not show its changes before a reply has an index. */
 export interface Events {
-  readonly changes: readonly (CheckedInstance | InstanceName)[];
+  readonly changes: readonly Event[];
   /** The index of the service after these changes. 0 if more of them follow. */
   readonly index: LogIndex;
   /** True once the server has left out an instance that the token may not read. */
@@ -68,12 +76,18 @@ export function decodeSubject(args: Fields): Subject {
   return { service: args.text("ServiceName"), isMesh: args.flag("Connect") };
 }
 
+/** The instance is a string of bytes in its event, so a client can put off decoding it. */
 export function encodeRegistration(instance: CheckedInstance): Bytes {
-  return encode(encodeCheckedInstance(instance));
+  return encode({ ID: instance.service.id, Instance: encode(encodeCheckedInstance(instance)), Node: instance.node.node });
 }
 
-export function encodeRemoval({ node, id, service }: InstanceName): Bytes {
-  return encode({ Deregister: true, Node: node, ServiceID: id, ServiceName: service });
+/** Throws `Malformed`. */
+export function decodeRegistration(encoded: Bytes): CheckedInstance {
+  return decodeCheckedInstance(new Fields(decode(encoded)));
+}
+
+export function encodeRemoval({ node, id }: InstanceName): Bytes {
+  return encode({ ID: id, Node: node });
 }
 
 /** `changes` come from {@link encodeRegistration} and {@link encodeRemoval}. */
@@ -95,11 +109,11 @@ export function decodeEvents(reply: Value): Events | Ending {
   const fields = new Fields(reply);
   if (fields.has("Ending")) return fields.text("Ending") as Ending;
   return {
-    changes: structs(fields, "Changes").map((change) =>
-      change.flag("Deregister")
-        ? { node: change.text("Node"), id: change.text("ServiceID"), service: change.text("ServiceName") }
-        : decodeCheckedInstance(change),
-    ),
+    changes: structs(fields, "Changes").map((change) => ({
+      node: change.text("Node"),
+      id: change.text("ID"),
+      encoded: change.bytes("Instance"),
+    })),
     index: fields.unsigned("Index"),
     isFiltered: fields.flag("ResultsFilteredByACLs"),
     permissions: fields.text("Permissions"),

@@ -493,7 +493,7 @@ const materializedView = "core/agent/client/materialized-view.ts";
 
 /** Errors that let a client agent's materialized view differ from the catalog (view-swarm.ts). */
 export const viewMutations: readonly Mutation[] = [
-  one("a view keeps a removed instance", materializedView, "if (isRemoval) rows.delete(key);", "if (isRemoval) rows.get(key);"),
+  one("a view keeps a removed instance", materializedView, "rows.delete(key);", "rows.get(key);"),
   one("a view shows half an update", "core/agent/server/subscriptions/rpc.ts", "isLast ? index : 0", "index"),
   one("a rendering outlives a change", healthViews, "if (events.index > 0) this.#forgetRenderings(entry);", ""),
   one("a view outlives its stream", healthViews, "if (entry.ended.aborted) return;\n    // One", "return;\n    // One"),

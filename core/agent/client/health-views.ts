@@ -462,10 +462,10 @@ function keyOf({ service, isMesh }: Subject): string {
 
 function* renderSteps(
   { query, render, renderLong }: HealthRequest,
-  all: readonly CheckedInstance[],
+  all: Steps<readonly CheckedInstance[]>,
   meta: ReadMeta,
 ): Steps<Shared<object>> {
-  const answer = yield* selectInstances(all, query);
+  const answer = yield* selectInstances(yield* all, query);
   const isLong = renderLong !== undefined && answer.length > shortListMax;
   return { meta, rendered: isLong ? yield* renderLong(answer, () => meta) : render(answer, meta) };
 }

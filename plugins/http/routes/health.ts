@@ -94,10 +94,11 @@ function instances(
   });
 }
 
-/** A materialized view keeps the instances that have not changed, so their JSON is kept too. */
+/** A materialized view freezes its instances, and keeps them until they change. */
 const jsonOfInstance = new WeakMap<CheckedInstance, string>();
 
 function instanceJson(instance: CheckedInstance): string {
+  if (!Object.isFrozen(instance)) return checkedInstanceJson(instance);
   let json = jsonOfInstance.get(instance);
   if (json === undefined) {
     json = checkedInstanceJson(instance);
