@@ -40,7 +40,7 @@ export interface InstanceName {
 export type Ending = "cancelled" | "replaced" | "permissions-changed" | "too-slow" | "no-leader" | "hidden";
 
 /** The registration or the removal of an instance. */
-export interface Event {
+interface Event {
   readonly node: string;
   readonly id: string;
   /** For {@link decodeRegistration}. Undefined for a removal. A view of the reply. */
