@@ -16,7 +16,7 @@ describe("the gauges of a server", () => {
       sessions: {},
       queryCache: { counts: {} },
       config: {},
-      catalog: { sizes: {}, past: {}, evaluate: () => ({ answer: {} }) },
+      catalog: { sizes: {}, past: {}, countServiceNames: () => 0 },
       members: { members: () => [] },
     } as unknown as GaugesOptions);
     tell();
