@@ -49,7 +49,7 @@ import type { Steps } from "../../types/steps.ts";
 import { cacheKeyLengthMax } from "../../types/work-limits.ts";
 import type { ServerCalls } from "./calls.ts";
 import { CoalescedReads } from "./coalesced-reads.ts";
-import { MaterializedView } from "./materialized-view.ts";
+import { MaterializedView, type ViewMemory } from "./materialized-view.ts";
 import { SharedRenderings } from "../acl/shared-renderings.ts";
 import { keyForToken } from "../../api/read-key.ts";
 import { BoundedMap } from "../../types/bounded-map.ts";
@@ -77,6 +77,8 @@ export interface HealthViewsOptions {
 const limitsDefault = { viewsMax: 2048, bytesMax: 256 * 1024 * 1024 };
 /** How many renderings of one view are kept. Queries with other tags or filters have their own. */
 const renderingsMax = 64;
+/** For a rendering that does not tell its size, such as DNS records. */
+const unsizedBytesPerInstance = 1024;
 const restrictedMax = 4096;
 /** So many instances are rendered in one go. */
 const shortListMax = 128;
@@ -147,7 +149,9 @@ export class HealthViews {
   readonly #waiters: Waiters<Entry, IndexWait, void>;
   readonly #indexes: CoalescedReads<ServiceIndex>;
   readonly #turns: SharedTurns;
-  #bytes = 0;
+  readonly #memory: ViewMemory = { bytes: 0 };
+  /** The renderings whose memory a view has counted. Its siblings need not count them again. */
+  readonly #counted = new WeakSet<object>();
   #retryAt: Millis = 0;
   #sweep: Timer | undefined;
 
@@ -161,7 +165,7 @@ export class HealthViews {
 
   /** For metrics, and for finding leaks. */
   get counts(): { readonly views: number; readonly bytes: number; readonly waiters: number } {
-    return { views: this.#entries.size, bytes: this.#bytes, waiters: this.#waiters.size };
+    return { views: this.#entries.size, bytes: this.#memory.bytes, waiters: this.#waiters.size };
   }
 
   /** Returns the rendering of an earlier read with `keepsView`, unless the view has changed. */
@@ -245,7 +249,7 @@ export class HealthViews {
     const { clock, call } = this.#options;
     const { view } = entry;
     // The index of a service without instances moves with other services.
-    if (entry.ended.aborted || view.isEmpty) return undefined;
+    if (entry.ended.aborted || view.size === 0) return undefined;
     const before = view.index;
     const { consistency, token = "" } = options;
     const ask = (shared: Cancel | undefined) =>
@@ -296,9 +300,11 @@ export class HealthViews {
     const keep = (shared: Shared<{ readonly bytes?: number }>): void => {
       if (this.#renderings.get(key) !== rendering) return;
       if (request.keepsView) rendering.now = shared;
-      const { bytes = entry.view.bytes } = shared.rendered;
+      const bytes = this.#counted.has(shared.rendered) ? 0 : (shared.rendered.bytes ?? entry.view.size * unsizedBytesPerInstance);
+      this.#counted.add(shared.rendered);
       entry.renderedBytes += bytes;
-      this.#charge(entry, bytes);
+      this.#memory.bytes += bytes;
+      this.#keepWithinLimits(entry);
     };
     // The readers get the error, such as that of an invalid filter.
     made.then(keep, () => {});
@@ -340,7 +346,7 @@ export class HealthViews {
       subject,
       token,
       siblings,
-      view: new MaterializedView(subject),
+      view: new MaterializedView(subject, this.#memory),
       ended: new CancelSource(),
       waiters: new Set(),
       rendered: new Set(),
@@ -372,12 +378,11 @@ export class HealthViews {
       return false;
     }
     const { view, siblings } = entry;
-    const before = view.bytes;
     view.apply(events, siblings.latest);
     if (events.index > 0) siblings.latest = view;
     if (view.permissions === readsEverything) siblings.complete = entry;
     if (events.index > 0) this.#forgetRenderings(entry);
-    this.#charge(entry, view.bytes - before);
+    this.#keepWithinLimits(entry);
     if (events.index > 0) for (const waiter of entry.waiters) if (waiter.terms.minIndex < view.index) this.#wake(waiter);
     return true;
   }
@@ -394,9 +399,8 @@ export class HealthViews {
     this.#retryAt = Math.max(this.#retryAt, this.#options.clock.monotonic() + duration);
   }
 
-  /** Counts memory that a view has taken. If there is no room for it, the view ends. */
-  #charge(entry: Entry, bytes: number): void {
-    this.#bytes += bytes;
+  /** Called after a view has taken memory. If there is no room for it, the view ends. */
+  #keepWithinLimits(entry: Entry): void {
     if (this.#makeRoom(0)) return;
     this.#pause(sweepInterval);
     this.#end(entry, "cancelled");
@@ -405,7 +409,7 @@ export class HealthViews {
   /** Ends views without waiters, the least recently used first, until `more` further ones fit. */
   #makeRoom(more: number): boolean {
     const { viewsMax, bytesMax } = this.#options.limits ?? limitsDefault;
-    while (this.#entries.size + more > viewsMax || this.#bytes > bytesMax) {
+    while (this.#entries.size + more > viewsMax || this.#memory.bytes > bytesMax) {
       let oldest: Entry | undefined;
       for (const entry of this.#entries.values())
         if (entry.waiters.size === 0 && (oldest === undefined || entry.usedAt < oldest.usedAt)) oldest = entry;
@@ -418,7 +422,7 @@ export class HealthViews {
   /** Called when a reader has left. An empty view ends, because anyone can invent names. */
   #release(entry: Entry): void {
     entry.usedAt = this.#options.clock.monotonic();
-    if (entry.view.isEmpty && entry.waiters.size === 0) this.#end(entry, "cancelled");
+    if (entry.view.size === 0 && entry.waiters.size === 0) this.#end(entry, "cancelled");
   }
 
   #end(entry: Entry, ending: Ending): void {
@@ -430,7 +434,7 @@ export class HealthViews {
     if (siblings.complete === entry) siblings.complete = undefined;
     if (--siblings.count === 0) this.#siblings.delete(siblings.key);
     this.#forgetRenderings(entry);
-    this.#bytes -= entry.view.bytes;
+    entry.view.release();
     for (const waiter of entry.waiters) this.#wake(waiter);
     if (this.#entries.size > 0) return;
     this.#sweep?.cancel();
@@ -440,7 +444,7 @@ export class HealthViews {
   #forgetRenderings(entry: Entry): void {
     for (const key of entry.rendered) this.#renderings.delete(key);
     entry.rendered.clear();
-    this.#bytes -= entry.renderedBytes;
+    this.#memory.bytes -= entry.renderedBytes;
     entry.renderedBytes = 0;
   }
 

@@ -14,12 +14,20 @@ import { type Bytes, equalBytes } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { Steps } from "../../types/steps.ts";
 
-/** With its record and its JSON, an instance takes about this many times its bytes on the wire. */
-const weight = 5;
+/** The record and the JSON of an instance take about this many times its bytes on the wire. */
+const decodedWeight = 4;
+const rowOverheadBytes = 256;
+
+/** The approximate memory of all views. An instance that several of them share counts once. */
+export interface ViewMemory {
+  bytes: number;
+}
 
 interface Row {
   readonly encoded: Bytes;
   instance: CheckedInstance | undefined;
+  /** The number of views that hold it. */
+  holders: number;
 }
 
 export class MaterializedView {
@@ -27,15 +35,15 @@ export class MaterializedView {
   meta: ReadMeta = { index: 0, knownLeader: true, lastContact: 0 };
   /** Identifies the permissions with which the server filters the instances. */
   permissions = "";
-  /** The approximate memory of the instances, once they have been read. */
-  bytes = 0;
+  readonly #memory: ViewMemory;
   readonly #subject: Subject;
   /** The state at `meta.index`. */
   #shown = new OrderedMap<Row>();
   /** The state after the changes that have no index yet, which no reader may see. */
   #staged: OrderedMap<Row> | undefined;
 
-  constructor(subject: Subject) {
+  constructor(subject: Subject, memory: ViewMemory) {
+    this.#memory = memory;
     this.#subject = subject;
   }
 
@@ -43,8 +51,8 @@ export class MaterializedView {
     return this.meta.index;
   }
 
-  get isEmpty(): boolean {
-    return this.#shown.size === 0;
+  get size(): number {
+    return this.#shown.size;
   }
 
   /**
@@ -55,9 +63,11 @@ export class MaterializedView {
     const rows = this.#staged ?? (index === 0 ? this.#shown.clone() : this.#shown);
     for (const { node, id, encoded } of changes) {
       const key = foldedKey(node, id);
-      this.bytes += weight * ((encoded?.length ?? 0) - (rows.get(key)?.encoded.length ?? 0));
-      if (encoded === undefined) rows.delete(key);
-      else rows.set(key, rowOf(encoded, sibling.#shown.get(key)));
+      const [old, row] = [rows.get(key), encoded && rowOf(encoded, sibling.#shown.get(key))];
+      if (old !== undefined) this.#letGo(old);
+      if (row === undefined) rows.delete(key);
+      else rows.set(key, row);
+      if (row !== undefined && row.holders++ === 0) this.#memory.bytes += bytesOf(row);
     }
     this.#staged = index === 0 ? rows : undefined;
     if (index === 0) return;
@@ -71,20 +81,36 @@ export class MaterializedView {
    * unchanged one stays the same object. The steps throw `Malformed`.
    */
   instances(): Steps<readonly CheckedInstance[]> {
-    return decoded(this.#shown.valuesOf(""), this.#subject);
+    return decoded(this.#shown.valuesOf(""), this.#subject, this.#memory);
   }
+
+  /** Stops counting the memory of the instances. Call it once, and apply nothing afterwards. */
+  release(): void {
+    for (const row of (this.#staged ?? this.#shown).values()) this.#letGo(row);
+  }
+
+  #letGo(row: Row): void {
+    if (--row.holders === 0) this.#memory.bytes -= bytesOf(row);
+  }
+}
+
+function bytesOf({ encoded, instance }: Row): number {
+  return rowOverheadBytes + encoded.length * (instance === undefined ? 1 : 1 + decodedWeight);
 }
 
 /** Copies the bytes, which would keep their whole reply in memory. */
 function rowOf(encoded: Bytes, known: Row | undefined): Row {
-  return known !== undefined && equalBytes(known.encoded, encoded) ? known : { encoded: encoded.slice(), instance: undefined };
+  return known !== undefined && equalBytes(known.encoded, encoded)
+    ? known
+    : { encoded: encoded.slice(), instance: undefined, holders: 0 };
 }
 
-function* decoded(rows: readonly Row[], { isMesh }: Subject): Steps<readonly CheckedInstance[]> {
+function* decoded(rows: readonly Row[], { isMesh }: Subject, memory: ViewMemory): Steps<readonly CheckedInstance[]> {
   const all: CheckedInstance[] = [];
   for (const row of rows) {
     if (row.instance === undefined) {
       row.instance = compact(decodeRegistration(row.encoded));
+      if (row.holders > 0) memory.bytes += decodedWeight * row.encoded.length;
       yield;
     }
     all.push(row.instance);

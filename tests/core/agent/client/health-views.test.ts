@@ -250,6 +250,20 @@ describe("the views of a client agent", () => {
     assert.deepEqual([client.sent.streams, new Set(answers.map((answer) => answer?.rendered)).size], [3, 1]);
   });
 
+  it("count the memory of an instance once, however many tokens see it", async () => {
+    const client = clientWith();
+    await client.apply(...instancesOf("web", 10));
+    const bytes = [];
+    for (const token of ["a", "b"]) {
+      await Promise.all([client.start({}, "stale", { keepsView: true, token }), client.settled()]);
+      bytes.push(client.views.counts.bytes);
+    }
+    assert.equal(bytes[1], bytes[0]);
+    await client.apply(register("n1000", { port: 81 }));
+    client.views.serverFailed("s1");
+    assert.equal(client.views.counts.bytes, 0);
+  });
+
   it("render different queries of one service side by side", async () => {
     const client = clientWith();
     await client.apply(...instancesOf("web", 200));
