@@ -124,7 +124,7 @@ export function encodeServiceIndex({ meta, permissions }: ServiceIndex): Struct 
   return { ...encodeQueryMeta(meta), Permissions: permissions };
 }
 
-/** Asks for the metadata that Health.ServiceNodes would give, without the instances. */
+/** Asks for the index that a view must have to be current, and for the state of the leader. */
 export function serviceIndexCall(subject: Subject): Call<ServiceIndex> {
   return readCall(serviceIndexMethod, encodeSubject(subject), (reply) => {
     const fields = new Fields(reply);

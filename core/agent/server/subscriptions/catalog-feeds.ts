@@ -9,15 +9,15 @@ import type { Effect } from "../../../catalog/model/changes.ts";
 import type { ServiceRecord } from "../../../catalog/model/records.ts";
 import { foldedKey } from "../../../catalog/tables/table.ts";
 import { connectName } from "../../../catalog/tables/tables.ts";
-import type { Unwatch } from "../../../catalog/tables/watch.ts";
+import type { Subscription, Unwatch } from "../../../catalog/tables/watch.ts";
 import { queryOf, type Subject } from "../../../endpoints/subscribe.ts";
 import type { SharedTurns } from "../../../time/turns.ts";
 import type { LogIndex } from "../../../types/ids.ts";
 import { sameData } from "../../../types/same.ts";
 import { type Feed, keyOf, replaced } from "./feed.ts";
 
-/** Names of an instance. */
-type Place = Pick<ServiceRecord, "node" | "id">;
+/** Names of an instance, and the index of the command that has touched it, if one has. */
+type Place = Pick<ServiceRecord, "node" | "id"> & { readonly touchedAt?: LogIndex };
 
 export class CatalogFeeds {
   readonly #catalog: Catalog;
@@ -34,12 +34,20 @@ export class CatalogFeeds {
   fill(feed: Feed, subject: Subject): void {
     const source = new Source(feed, this.#catalog, this.#turns);
     let unwatch: Unwatch | undefined;
+    // Watchers are told of a restore, or of other gateways, only some turns later.
+    let untold: Subscription | undefined;
+    feed.catchUp = async () => {
+      await source.reading;
+      return !feed.isBehind && !feed.ended.aborted && untold?.changed === false;
+    };
     const follow = (isReplaced: boolean): void => {
       if (isReplaced) feed.ended.abort(replaced);
       if (feed.ended.aborted) return;
       const gateways = subject.isMesh ? this.#catalog.instances.terminatingGateways(subject.service) : undefined;
       unwatch?.();
       unwatch = this.#catalog.watches.watch(gateways?.wakes ?? [], follow);
+      untold?.close();
+      untold = this.#catalog.watches.follow(["whole-state", ...(gateways?.wakes ?? [])]);
       const linked = gateways?.entries.map(({ entry }) => routeOf("name", entry.Name)) ?? [];
       const routes = [routeOf(subject.isMesh ? "mesh" : "name", subject.service), ...linked];
       if (sameData(routes, source.routes)) return;
@@ -48,6 +56,7 @@ export class CatalogFeeds {
     };
     feed.ended.addEventListener("abort", () => {
       unwatch?.();
+      untold?.close();
       this.#route(source, []);
     });
     follow(false);
@@ -89,6 +98,8 @@ export class CatalogFeeds {
 class Source {
   /** An instance belongs to the feed if it has one of these. */
   routes: readonly string[] = [];
+  /** Resolves when the feed is no longer behind. */
+  reading: Promise<void> | undefined;
   readonly #feed: Feed;
   readonly #catalog: Catalog;
   readonly #turns: SharedTurns;
@@ -107,9 +118,10 @@ class Source {
     feed.ended.addEventListener("abort", () => this.#state.close());
   }
 
-  touch(place: Place): void {
+  touch({ node, id }: Place): void {
+    const place = { node, id, touchedAt: this.#catalog.lastIndex };
     this.#touched.set(keyOf(place), place);
-    this.#readSoon(this.#catalog.lastIndex);
+    this.#readSoon(place.touchedAt);
   }
 
   /** Called at the start, and when the gateways of the service are others. */
@@ -123,7 +135,7 @@ class Source {
     this.#index = index;
     if (this.#feed.isBehind) return;
     this.#feed.isBehind = true;
-    this.#read().catch((error: unknown) => this.#feed.ended.abort(error));
+    this.reading = this.#read().catch((error: unknown) => this.#feed.ended.abort(error));
   }
 
   /** Publishes only when nothing is left to read, so the feed shows a state that has existed. */
@@ -138,7 +150,7 @@ class Source {
       this.#touched.delete(key);
       const instance = this.#catalog.instances.one(place.node, place.id);
       const belongs = instance !== undefined && routesOf(instance.service).some((route) => this.routes.includes(route));
-      feed.stage(key, belongs ? instance : undefined);
+      feed.stage(key, belongs ? instance : undefined, place.touchedAt ?? this.#index);
       if (this.#turns.over) await this.#turns.next();
     }
     feed.isBehind = false;

@@ -24,6 +24,8 @@ export interface ChangeEncoding {
 /** The registration or the removal of an instance. */
 export interface Change extends InstanceName {
   readonly payload: Bytes;
+  /** The index at which the instance changed, or a later one. 0 if the source does not know it. */
+  readonly index: LogIndex;
 }
 
 export interface Update {
@@ -45,6 +47,11 @@ export class Feed {
   latest: Update = { index: 0, changes: [], offset: 0 };
   /** Set by the source while it has changes that it has not published. */
   isBehind = false;
+  /**
+   * Set by a source that can tell when the feed has all changes so far. Waits for that, and
+   * resolves with false if it is not sure.
+   */
+  catchUp: (() => Promise<boolean>) | undefined;
   readonly #staged = new Map<string, { readonly fresh: Change | undefined; readonly removal: Change | undefined }>();
   readonly #encoding: ChangeEncoding;
 
@@ -54,14 +61,14 @@ export class Feed {
   }
 
   /** Prepares a change of one instance, unless the feed has it like that. Undefined removes it. */
-  stage(key: string, instance: CheckedInstance | undefined): void {
-    const [old, fresh] = [this.instances.get(key), instance && this.#registration(instance)];
+  stage(key: string, instance: CheckedInstance | undefined, index: LogIndex = 0): void {
+    const [old, fresh] = [this.instances.get(key), instance && this.#registration(instance, index)];
     const isSame = old === undefined || fresh === undefined ? old === fresh : equalBytes(old.payload, fresh.payload);
     if (isSame) this.#staged.delete(key);
     else
       this.#staged.set(key, {
         fresh,
-        removal: old && !hasSameNames(old, fresh) ? { ...old, payload: this.#encoding.removal(old) } : undefined,
+        removal: old && !hasSameNames(old, fresh) ? { ...old, index, payload: this.#encoding.removal(old) } : undefined,
       });
   }
 
@@ -88,9 +95,9 @@ export class Feed {
     this.#notify();
   }
 
-  #registration(instance: CheckedInstance): Change {
+  #registration(instance: CheckedInstance, index: LogIndex): Change {
     const { node, service } = instance;
-    return { node: node.node, id: service.id, service: service.service, payload: this.#encoding.registration(instance) };
+    return { node: node.node, id: service.id, service: service.service, index, payload: this.#encoding.registration(instance) };
   }
 
   #notify(): void {
@@ -100,6 +107,11 @@ export class Feed {
 
 export function keyOf({ node, id }: { readonly node: string; readonly id: string }): string {
   return foldedKey(node, id);
+}
+
+/** The highest index of some changes, but at least `min`. */
+export function latestOf(changes: readonly Change[], min: LogIndex = 0): LogIndex {
+  return changes.reduce((latest, { index }) => Math.max(latest, index), min);
 }
 
 /** To Consul's agents, a name in another case is another instance. And a token may not see it. */

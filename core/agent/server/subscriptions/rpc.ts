@@ -28,7 +28,7 @@ import { FairSemaphore } from "../../../types/fair-semaphore.ts";
 import type { LogIndex, Millis } from "../../../types/ids.ts";
 import { type Steps, visitAll } from "../../../types/steps.ts";
 import { requiredPermissions, seesAll } from "../../acl/queries.ts";
-import type { Change } from "./feed.ts";
+import { type Change, latestOf } from "./feed.ts";
 import { batchesOf } from "./subscriber.ts";
 import { Subscriptions, type SubscriptionsOptions } from "./subscriptions.ts";
 
@@ -65,6 +65,11 @@ class SubscribeHandlers {
   readonly #options: SubscribeOptions;
   readonly #subscriptions: Subscriptions;
   readonly #places = new FairSemaphore(subscriptionsMax, subscriptionsPerClientMax);
+  /**
+   * The subscriptions of tokens that may not read everything, by subject and permissions. Each can
+   * tell the index of its instances without looking at those that have not changed.
+   */
+  readonly #restricted = new Map<string, Set<() => Promise<LogIndex | undefined>>>();
   #count = 0;
   #leaderCheck: Timer | undefined;
 
@@ -97,9 +102,11 @@ class SubscribeHandlers {
     const { consistency, token } = decodeQueryOptions(args);
     await store.fresh(consistency, cancel);
     const caller = await acl.resolve(token, cancel);
-    const meta = await this.#metaOf(subject, caller, { token, cancel });
+    const permissions = permissionsOf(caller, subject);
+    const index = await this.#subscribedIndex(keyOf(subject, permissions));
+    const meta = index === undefined ? await this.#metaOf(subject, caller, { token, cancel }) : store.meta(index);
     const fresh = consistency === "stale" ? meta : { ...meta, knownLeader: true, lastContact: 0 };
-    return encodeServiceIndex({ meta: fresh, permissions: permissionsOf(caller, subject) });
+    return encodeServiceIndex({ meta: fresh, permissions });
   }
 
   async #serve(
@@ -113,26 +120,47 @@ class SubscribeHandlers {
     // The work for the feed, and its time, would depend on a service that the caller may not see.
     if (!caller.authorizer.allows("service", "read", subject.service)) return "hidden";
     const permissions = permissionsOf(caller, subject);
-    let [isFiltered, isInSnapshot] = [false, true];
+    let [isFiltered, isInSnapshot, hasEnded] = [false, true, false];
     const send = (changes: readonly Change[], index: LogIndex): Promise<void> =>
       push(encodeEvents(changes, { index: isInSnapshot ? 0 : index, isFiltered, permissions }));
-    return this.#subscriptions.serve(subject, caller, {
+    const key = keyOf(subject, permissions);
+    let ownIndex: (() => Promise<LogIndex | undefined>) | undefined;
+    const served = this.#subscriptions.serve(subject, caller, {
       cancel,
       onHidden() {
         isFiltered = caller.accessor !== anonymous.accessor;
       },
       instances: async (instances) => (instances.length === 0 ? undefined : send(instances, 0)),
-      endOfSnapshot: async (instances, index, isCurrent) => {
+      endOfSnapshot: async (instances, index, { isCurrent, lastChange }) => {
         // The feed's index counts hidden instances, and misses changes that touched none.
         const meta = await this.#metaOf(subject, caller, { token, cancel });
         isFiltered ||= meta.isFiltered === true;
         isInSnapshot = false;
-        return send(instances, isCurrent() ? meta.index : Math.min(index, meta.index));
+        // All views with these permissions must have the index that Health.ServiceIndex tells.
+        const known = (await this.#subscribedIndex(key)) ?? meta.index;
+        const first = isCurrent() ? known : Math.min(index, known);
+        ownIndex = () => lastChange().then((last) => (last === undefined ? undefined : Math.max(first, last)));
+        if (permissions !== readsEverything && !hasEnded)
+          this.#restricted.set(key, (this.#restricted.get(key) ?? new Set()).add(ownIndex));
+        return send(instances, first);
       },
-      *update(changes, { index }) {
+      *update(changes, update) {
+        // The last change of an update may be hidden, and its index would reveal it.
+        const index = permissions === readsEverything ? update.index : latestOf(changes);
         for (const { batch, isLast } of batchesOf(changes, replyBytes)) yield send(batch, isLast ? index : 0);
       },
     });
+    return served.finally(() => {
+      hasEnded = true;
+      const all = this.#restricted.get(key);
+      if (ownIndex !== undefined && all?.delete(ownIndex) && all.size === 0) this.#restricted.delete(key);
+    });
+  }
+
+  /** The index that the views of these subscriptions have, or are about to get. */
+  #subscribedIndex(key: string): Promise<LogIndex | undefined> | undefined {
+    const [oldest] = this.#restricted.get(key) ?? [];
+    return oldest?.();
   }
 
   /** The metadata that the caller would get with the instances from this server. */
@@ -174,6 +202,10 @@ class SubscribeHandlers {
 
 function permissionsOf({ authorizer }: Caller, subject: Subject): string {
   return seesAll(authorizer, requiredPermissions(queryOf(subject), false)) ? readsEverything : authorizer.id;
+}
+
+function keyOf({ service, isMesh }: Subject, permissions: string): string {
+  return JSON.stringify([service, isMesh, permissions]);
 }
 
 function* skipAll(items: Iterable<unknown>): Steps<object> {

@@ -4,7 +4,7 @@ import { CancelSource } from "../../../time/cancel-source.ts";
 import type { SharedTurns } from "../../../time/turns.ts";
 import { type Cancel, unlessCancelled } from "../../../types/cancel.ts";
 import type { LogIndex } from "../../../types/ids.ts";
-import type { Change, Feed, Update } from "./feed.ts";
+import { type Change, type Feed, latestOf, type Update } from "./feed.ts";
 
 /** A client may be behind by so many bytes, besides the next update. All subscribers share them. */
 export const backlogBytesMax: number = 8 * 1024 * 1024;
@@ -17,16 +17,24 @@ export interface EventWriter {
   readonly cancel: Cancel;
   /** Writes a part of the snapshot. */
   instances(instances: readonly Change[], index: LogIndex): Promise<void>;
-  /**
-   * Writes the last part of the snapshot, which may be empty, and its end. `isCurrent` tells
-   * whether the source of the feed still has these instances.
-   */
-  endOfSnapshot(instances: readonly Change[], index: LogIndex, isCurrent: () => boolean): Promise<void>;
+  /** Writes the last part of the snapshot, which may be empty, and its end. */
+  endOfSnapshot(instances: readonly Change[], index: LogIndex, progress: Progress): Promise<void>;
   /**
    * Yields after it has begun each write. `changes` is the same array for all subscribers who see
    * the whole update. `before` is the index of the update before.
    */
   update(changes: readonly Change[], at: { readonly before: LogIndex; readonly index: LogIndex }): Iterable<Promise<void>>;
+}
+
+/** How far the source of a feed has moved since a snapshot. */
+export interface Progress {
+  /** Whether the source still has the instances of the snapshot. */
+  isCurrent(): boolean;
+  /**
+   * The index of the source's last change that the client may see, whether it was sent or not. 0 if
+   * there was none since the snapshot, and undefined if the feed cannot tell.
+   */
+  lastChange(): Promise<LogIndex | undefined>;
 }
 
 interface SubscriberOptions {
@@ -50,6 +58,8 @@ export class Subscriber {
   readonly #ended = new CancelSource();
   /** The last update that the client has, or is being sent. */
   #position: Update;
+  /** The index of the last change after the snapshot that the client has, or is being sent. */
+  #lastSent: LogIndex = 0;
   #wake: (() => void) | undefined;
 
   constructor(writer: EventWriter, feed: Feed, options: SubscriberOptions) {
@@ -68,7 +78,7 @@ export class Subscriber {
     cancel.addEventListener("abort", onCancel);
     if (cancel.aborted) onCancel();
     try {
-      while (this.#position.index === 0) await this.#advance();
+      while (this.#position.index === 0) this.#position = await this.#next();
       if (this.#ended.aborted) throw this.#ended.reason;
       await this.#sendSnapshot();
       for (;;) await this.#sendNext();
@@ -116,19 +126,39 @@ export class Subscriber {
     const { latest } = this.#feed;
     if (this.#position !== latest) await this.#sent(writer.instances(part.splice(0), index));
     while (this.#position !== latest) await this.#sendNext();
-    await this.#sent(writer.endOfSnapshot(part, latest.index, () => this.#feed.latest === latest && !this.#feed.isBehind));
+    this.#lastSent = 0;
+    await this.#sent(writer.endOfSnapshot(part, latest.index, this.#progress()));
+  }
+
+  #progress(): Progress {
+    const feed = this.#feed;
+    // The update itself would keep all later ones in memory.
+    const { offset } = this.#position;
+    return {
+      isCurrent: () => feed.latest.offset === offset && !feed.isBehind,
+      lastChange: async () => {
+        if ((await feed.catchUp?.()) !== true || this.#ended.aborted) return undefined;
+        let index = this.#lastSent;
+        for (let update = this.#position.next; update !== undefined; update = update.next)
+          index = latestOf(update.changes.filter(this.#options.sees), index);
+        return index;
+      },
+    };
   }
 
   async #sendNext(): Promise<void> {
     const before = this.#position.index;
-    const { changes, index } = await this.#advance();
+    const update = await this.#next();
+    const { changes, index } = update;
     const seen = changes.filter(this.#options.sees);
+    this.#position = update;
+    this.#lastSent = latestOf(seen, this.#lastSent);
     for (const write of this.#writer.update(seen.length === changes.length ? changes : seen, { before, index }))
       await this.#sent(write);
   }
 
   /** Waits for the next update. Throws the reason for which the subscription has ended. */
-  async #advance(): Promise<Update> {
+  async #next(): Promise<Update> {
     const { turns } = this.#options;
     while (this.#position.next === undefined && !this.#ended.aborted)
       await new Promise<void>((resolve) => {
@@ -136,11 +166,10 @@ export class Subscriber {
       });
     if (turns.over) await turns.next();
     if (this.#ended.aborted) throw this.#ended.reason;
-    this.#position = this.#position.next as Update;
-    return this.#position;
+    return this.#position.next as Update;
   }
 
-  /** Waits until the client can take more. Throws like {@link #advance}. */
+  /** Waits until the client can take more. Throws like {@link #next}. */
   async #sent(write: Promise<void>): Promise<void> {
     const { turns } = this.#options;
     await unlessCancelled(write, this.#ended);

@@ -11,6 +11,7 @@ import { AclStore } from "../../../../core/agent/acl/store.ts";
 import { QueryCache } from "../../../../core/agent/server/blocking-queries.ts";
 import { ServerStore, type ServerStoreOptions } from "../../../../core/agent/server/store.ts";
 import { StoreMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
+import type { AclApi } from "../../../../core/api/acl.ts";
 import { readKey } from "../../../../core/api/read-key.ts";
 import type { WriteOptions } from "../../../../core/api/store.ts";
 import type { AclFields } from "../../../../core/catalog/model/acl-records.ts";
@@ -49,6 +50,7 @@ export class Rig {
   readonly shared: QueryCache;
   readonly store: ServerStore;
   readonly aclStore: AclStore;
+  readonly acl: AclApi;
   /** The tokens of the writes that went to another datacenter. */
   readonly sent: (string | undefined)[] = [];
   /** These enter the log after the ACL layer's next decision, and ahead of its command. */
@@ -82,7 +84,8 @@ export class Rig {
     this.store = store;
     const parts = { clock, crypto, catalog, config, store };
     const resolver = new CatalogResolver(parts);
-    this.aclStore = new AclStore({ ...parts, resolver, acl: roleAcl(resolver, new Denials(clock)) });
+    this.acl = roleAcl(resolver, new Denials(clock));
+    this.aclStore = new AclStore({ ...parts, resolver, acl: this.acl });
   }
 
   /** Applies one batch without the ACL layer. Returns the last result. */

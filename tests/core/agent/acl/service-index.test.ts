@@ -1,0 +1,81 @@
+/** Health.ServiceIndex for a token that may not read everything, while it has a subscription. */
+import { subscribeHandlers } from "../../../../core/agent/server/subscriptions/rpc.ts";
+import type { Command } from "../../../../core/catalog/model/commands.ts";
+import { Fields } from "../../../../core/codec/fields.ts";
+import { decode, type Encodable, encode } from "../../../../core/codec/msgpack.ts";
+import { decodeEvents, type Events } from "../../../../core/endpoints/subscribe.ts";
+import { CancelSource } from "../../../../core/time/cancel-source.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+import { settle } from "../../../support/virtual-clock.ts";
+import { register } from "../../catalog/random-commands.ts";
+import { Rig } from "./rig.ts";
+
+/** "web" runs on the nodes "open" and "secret". The token "t" sees only the first. */
+async function subscribed({ isStuck = false } = {}) {
+  const rig = new Rig();
+  rig.grant("t", "service:web:read node:open:read");
+  rig.apply(register("open", {}), register("secret", {}));
+  const handlers = new Map(subscribeHandlers({ ...rig, datacenter: "dc1" }));
+  const sent: number[] = [];
+  const push = async (body: Encodable): Promise<void> => {
+    sent.push((decodeEvents(decode(encode(body))) as Events).index);
+    if (isStuck) await new Promise(() => {});
+  };
+  const call = async (method: string) => {
+    const args = new Fields(decode(encode({ ServiceName: "web", Token: "t" })));
+    const handler = handlers.get(method) ?? assert.fail(method);
+    const reply = await handler(args, { method, from: { host: "10.0.0.2", port: 1 }, cancel: new CancelSource(), push });
+    return new Fields(decode(encode(reply)));
+  };
+  const settled = async (): Promise<void> => {
+    await settle();
+    await rig.clock.advance(0);
+  };
+  void call("Health.Subscribe");
+  await settled();
+  return {
+    rig,
+    sent,
+    /** Asks before the subscription has heard of the commands. */
+    async indexAfter(...commands: readonly Command[]): Promise<number> {
+      if (commands.length > 0) rig.apply(...commands);
+      const reply = call("Health.ServiceIndex");
+      await settled();
+      return (await reply).unsigned("Index");
+    },
+  };
+}
+
+describe("the index of a service, for a token with a subscription that hides instances", () => {
+  for (const isStuck of [false, true])
+    it(`is that of its last visible change, without an evaluation, if the client reads ${isStuck ? "nothing" : "all"}`, async () => {
+      const { rig, indexAfter } = await subscribed({ isStuck });
+      const evaluations = rig.catalog.sharedEvaluations;
+      assert.equal(await indexAfter(register("open", { port: 81 })), rig.catalog.lastIndex);
+      const removal: Command = { kind: "deregister", node: "open", serviceId: "web", checkId: "", now: 0 };
+      assert.equal(await indexAfter(removal), rig.catalog.lastIndex);
+      assert.equal(rig.catalog.sharedEvaluations, evaluations);
+    });
+
+  it("stays when a hidden instance changes", async () => {
+    const { sent, indexAfter } = await subscribed();
+    assert.deepEqual([await indexAfter(register("secret", { port: 81 }))], sent);
+  });
+
+  it("does not reveal a hidden change that follows a visible one in the same batch", async () => {
+    const { rig, sent, indexAfter } = await subscribed();
+    const visible = rig.catalog.lastIndex + 1;
+    assert.equal(await indexAfter(register("open", { port: 81 }), register("secret", { port: 81 })), visible);
+    assert.equal(sent.at(-1), visible);
+  });
+
+  it("comes from the catalog after a restore of which the subscription has not been told", async () => {
+    const { rig, indexAfter } = await subscribed();
+    const other = rig.peer();
+    other.apply(register("open", { port: 81 }));
+    const restore = rig.catalog.restore();
+    for (const chunk of other.catalog.snapshot()) restore.push(chunk);
+    restore.finish();
+    assert.equal(await indexAfter(), other.catalog.lastIndex);
+  });
+});
