@@ -1,6 +1,6 @@
 /**
- * The instances of a service as DNS records. They are computed once per change of the catalog and
- * shared by all questions.
+ * The instances of a service as DNS records. They are listed once per change of the service, and
+ * shared by all questions. The records of unchanged instances are not made again.
  *
  *   ServiceView ── entries(SRV) ──► per instance: one SRV record, its address, and the metadata of its node
  *              └── entries(A)   ──► per instance: one address, or a host name that must be resolved
@@ -8,8 +8,9 @@
 import type { CheckedInstance, NodeRecord, ServiceFields } from "../../core/catalog/model/records.ts";
 import type { Clock } from "../../core/ports/mod.ts";
 import { inTurns } from "../../core/time/turns.ts";
+import { BoundedMap } from "../../core/types/bounded-map.ts";
 import { type Bytes, toHex } from "../../core/types/bytes.ts";
-import { finish, rowsBetweenPauses, type Steps } from "../../core/types/steps.ts";
+import { finish, rowsBetweenPauses, type Steps, visitAll } from "../../core/types/steps.ts";
 import { shortRowsMax } from "../../core/types/work-limits.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
 import { type MaybePromise, then } from "./maybe-promise.ts";
@@ -159,15 +160,40 @@ function entryKind(type: number): EntryKind {
 
 export function* makeEntries(instances: readonly CheckedInstance[], type: number, view: View): Steps<Entries> {
   const list: Entry[] = [];
-  for (const [at, instance] of instances.entries()) {
-    if (at % rowsBetweenPauses === rowsBetweenPauses - 1) yield;
-    const make = (one: CheckedInstance): Entry | undefined =>
-      type === recordTypes.SRV ? srvEntry(one, view) : addressEntry(one, type, view);
-    const entry = make(instance);
-    const ofNode = entry === undefined || entry.host === "" ? undefined : make(byNode(instance));
-    if (entry !== undefined) list.push(ofNode === undefined || ofNode.host !== "" ? entry : { ...entry, ofNode });
-  }
+  const kept = keptEntries(type, view);
+  yield* visitAll(instances, (instance) => {
+    let entry = kept.get(instance);
+    if (entry === undefined) {
+      entry = entryOf(instance, type, view) ?? "none";
+      if (Object.isFrozen(instance)) kept.set(instance, entry);
+    }
+    if (entry !== "none") list.push(entry);
+  });
   return yield* entriesOf(list);
+}
+
+/** A materialized view, or the catalog, freezes the instances that it keeps until they change. */
+type KeptEntries = WeakMap<CheckedInstance, Entry | "none">;
+/** By all else on which an entry depends: the settings, and its kind, TTL and datacenter. */
+const keptBySettings = new WeakMap<Settings, BoundedMap<string, KeptEntries>>();
+const variantsMax = 64;
+
+function keptEntries(type: number, { settings, ttl, datacenter }: View): KeptEntries {
+  const variants = keptBySettings.get(settings) ?? new BoundedMap(variantsMax);
+  const key = `${entryKind(type)} ${ttl} ${datacenter}`;
+  const kept = variants.get(key) ?? new WeakMap();
+  variants.set(key, kept);
+  keptBySettings.set(settings, variants);
+  return kept;
+}
+
+function entryOf(instance: CheckedInstance, type: number, view: View): Entry | undefined {
+  const make = (one: CheckedInstance): Entry | undefined =>
+    type === recordTypes.SRV ? srvEntry(one, view) : addressEntry(one, type, view);
+  const entry = make(instance);
+  if (entry === undefined || entry.host === "") return entry;
+  const ofNode = make(byNode(instance));
+  return ofNode === undefined || ofNode.host !== "" ? entry : { ...entry, ofNode };
 }
 
 export function* entriesOf(list: readonly Entry[]): Steps<Entries> {

@@ -94,7 +94,7 @@ function instances(
   });
 }
 
-/** A materialized view freezes its instances, and keeps them until they change. */
+/** A materialized view, or the catalog, freezes the instances that it keeps until they change. */
 const jsonOfInstance = new WeakMap<CheckedInstance, string>();
 
 function instanceJson(instance: CheckedInstance): string {

@@ -1,0 +1,33 @@
+import type { CheckedInstance } from "../../../core/catalog/model/records.ts";
+import { finish } from "../../../core/types/steps.ts";
+import { makeEntries } from "../../../plugins/dns/instances.ts";
+import { recordTypes } from "../../../plugins/dns/records.ts";
+import { settingsOf } from "../../../plugins/dns/settings.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { nodeRecord, serviceRecord } from "./fake-agent.ts";
+import { bench } from "./script.ts";
+
+const { config } = bench().agent.agent;
+const view = { datacenter: "dc1", ttl: 0, settings: settingsOf(config) };
+
+function instanceAt(address: string): CheckedInstance {
+  const service = serviceRecord({ node: "a", service: "web", id: "web", address, port: 80 });
+  return Object.freeze({ node: nodeRecord({ node: "a", address: "127.0.0.1" }), service, checks: [] });
+}
+
+describe("the records of an unchanged instance", () => {
+  const same = instanceAt("10.0.0.1");
+  const entryOf = (type: number, more = {}) => finish(makeEntries([same], type, { ...view, ...more })).all.list[0];
+
+  it("are not made again when another instance changes", () => {
+    const before = entryOf(recordTypes.SRV);
+    assert.equal(finish(makeEntries([instanceAt("10.0.0.2"), same], recordTypes.SRV, view)).all.list[1], before);
+  });
+
+  it("are others for another type, TTL, datacenter or configuration", () => {
+    const before = entryOf(recordTypes.SRV);
+    assert.notDeepEqual(entryOf(recordTypes.A), before);
+    for (const more of [{ ttl: 5 }, { datacenter: "dc2" }, { settings: settingsOf({ ...config, domain: "example." }) }])
+      assert.notDeepEqual(entryOf(recordTypes.SRV, more), before);
+  });
+});
