@@ -20,7 +20,7 @@ import { restoreChunkBytesMax } from "../catalog/snapshot/restore.ts";
 import type { CatalogSnapshot } from "../catalog/snapshot/snapshot.ts";
 import type { Compression } from "../ports/compression.ts";
 import { type Clock, type Crypto, type Logger, uuid } from "../ports/mod.ts";
-import { Turns } from "../time/turns.ts";
+import { piecesInTurns } from "../time/turns.ts";
 import { type Bytes, concat } from "../types/bytes.ts";
 import { AgentError, messageOf, rejected } from "../types/errors.ts";
 import { proconsulVersion } from "../version.ts";
@@ -124,14 +124,15 @@ export class Archives {
   }
 
   /**
-   * Restores an archive. `archive` is called twice: first to verify the whole archive before
+   * Restores an archive. `source` is called twice: first to verify the whole archive before
    * anything changes, then to restore it. If it holds data of Consul that Proconsul does not keep,
    * it is refused, unless `partial` is set; then that data is left out.
    */
-  async restore(archive: ArchiveSource, { partial, onlyIfNew = false }: ArchiveRestore): Promise<void> {
+  async restore(source: ArchiveSource, { partial, onlyIfNew = false }: ArchiveRestore): Promise<void> {
     if (this.#restoring !== undefined)
       throw new AgentError("rate-limited", { message: "Cannot restore a snapshot: another is being restored" });
-    const { logger, crypto, onRestored } = this.#options;
+    const { clock, logger, crypto, onRestored } = this.#options;
+    const archive = () => piecesInTurns(clock, source());
     const id = uuid(crypto);
     this.#restoring = id;
     try {
@@ -175,11 +176,7 @@ export class Archives {
   }
 
   async *#inTurns(snapshot: CatalogSnapshot): AsyncGenerator<Bytes> {
-    const turns = new Turns(this.#options.clock);
-    for (const piece of writeState(snapshot, this.#options.crypto)) {
-      yield piece;
-      if (turns.over) await turns.next();
-    }
+    yield* piecesInTurns(this.#options.clock, writeState(snapshot, this.#options.crypto));
     snapshot.release();
   }
 

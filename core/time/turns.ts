@@ -7,6 +7,7 @@
  * core/types/work-limits.ts.
  */
 import { type Clock, runSoon } from "../ports/clock.ts";
+import type { Bytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Steps } from "../types/steps.ts";
 import { turnMax } from "../types/work-limits.ts";
@@ -46,6 +47,23 @@ export async function inTurns<Result>(clock: Clock, steps: Steps<Result>, betwee
     between();
   }
   return step.value;
+}
+
+/** A consumer decodes or compresses so many bytes in about a turn. */
+const pieceBytesMax = 64 * 1024;
+
+/**
+ * Passes on `content` in short pieces, and lets other work run whenever its producer and its
+ * consumer have used up a turn. An `await` alone does not do that: a stream whose data is ready,
+ * such as Bun's decompression, runs to its end in microtasks.
+ */
+export async function* piecesInTurns(clock: Clock, content: Iterable<Bytes> | AsyncIterable<Bytes>): AsyncGenerator<Bytes> {
+  const turns = new Turns(clock);
+  for await (const piece of content)
+    for (let at = 0; at < piece.length; at += pieceBytesMax) {
+      yield piece.subarray(at, at + pieceBytesMax);
+      if (turns.over) await turns.next();
+    }
 }
 
 /**

@@ -13,6 +13,7 @@ import type { SavedSnapshot } from "../../../core/api/archive.ts";
 import type { Logger } from "../../../core/ports/telemetry.ts";
 import { type Bytes, concat, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
+import { turnMax } from "../../../core/types/work-limits.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { registration } from "../../support/registration.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
@@ -107,6 +108,24 @@ describe("an operator's snapshot", () => {
     }
     // If a catalog snapshot had not been released, the catalog would refuse some of these.
     for (let at = 0; at < 8; at++) world.catalog.snapshot();
+  });
+
+  it("lets other work run while it is verified, even if its bytes arrive without any wait", async () => {
+    const [origin, target] = [new World(), new World()];
+    for (let at = 0; at < 10; at++) origin.apply(set(`key-${at}`, "x".repeat(100_000)));
+    const archive = await origin.archive();
+    let [now, turns] = [0, 0];
+    Object.assign(target.clock, {
+      // Each piece of work takes a whole turn.
+      monotonic: () => (now += turnMax),
+      soon(fire: () => void) {
+        if (target.written.length === 0) turns++;
+        setImmediate(fire);
+      },
+    });
+    await target.restore(archive);
+    assert.ok(turns >= 10, `${turns} turns`);
+    assert.equal(target.value("key-9")?.length, 100_000);
   });
 
   it("is refused where a server knows nothing, instead of passing for a backup, and says how old it is where it may be", async () => {
