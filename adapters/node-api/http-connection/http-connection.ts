@@ -460,10 +460,16 @@ export class HttpConnection implements BodySource, BatchMember, Timed {
       return;
     }
     this.#ended = true;
-    if (this.#request !== undefined) this.#request.clientGone();
+    if (this.#request !== undefined) void this.#cancelInTurn(this.#request);
     // Earlier requests are still answered when the client reads, and when its turn comes.
     else if (!this.#blocked && !this.#waitsForTurn) this.#end();
   };
+
+  /** A client that stops ends all of its connections at once, and it may have thousands. */
+  async #cancelInTurn(request: IncomingRequest): Promise<void> {
+    await this.#owner.turns.next();
+    if (this.#request === request) request.clientGone();
+  }
 
   readonly #onClose = (): void => {
     this.#ended = true;

@@ -6,6 +6,7 @@ import { Batches } from "../../../../adapters/shared/batches.ts";
 import { type ConnectionOwner, HttpConnection } from "../../../../adapters/node-api/http-connection/http-connection.ts";
 import { SharedTurns } from "../../../../core/time/turns.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
+import { turnMax } from "../../../../core/types/work-limits.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 
 const client = { address: { host: "", port: 0 }, allowance: { take: () => true, give() {} } };
@@ -13,12 +14,18 @@ const get = (target: string, more = ""): string => `GET ${target} HTTP/1.1\r\nHo
 const last = "Connection: close\r\n";
 
 /** A server that has answered one request in this turn, so that further ones form a batch. */
-function busyServer() {
-  const clock = createClock();
+function busyServer(clock = createClock()) {
   const events: string[] = [];
   const owner: ConnectionOwner = {
     direct({ target, cancel }) {
       events.push(`${cancel.aborted ? "cancelled" : "asked"} ${target}`);
+      if (target === "/blocking")
+        return new Promise((_, reject) =>
+          cancel.addEventListener("abort", () => {
+            events.push("ended");
+            reject(cancel.reason);
+          }),
+        );
       return { status: 200, headers: [], body: utf8(target) };
     },
     fetch: () => assert.fail("nothing streams"),
@@ -69,4 +76,18 @@ describe("requests that arrive in one turn", () => {
       assert.deepEqual(events, ["asked /a", "sent /a"]);
     });
   }
+});
+
+describe("blocking requests whose clients leave at the same time", () => {
+  it("are cancelled in turns, between which other work runs", async () => {
+    let now = 0;
+    const { events, arrive } = busyServer({ ...createClock(), monotonic: () => (now += turnMax) });
+    const clients = [arrive(get("/blocking")), arrive(get("/blocking"))];
+    for (const { connection } of clients) connection.work();
+    assert.deepEqual(events.splice(0), ["asked /blocking", "asked /blocking"]);
+    for (const { socket } of clients) socket.emit("end");
+    setImmediate(() => events.push("other work"));
+    await Promise.all(clients.map(({ socket }) => once(socket, "close")));
+    assert.deepEqual(events, ["ended", "other work", "ended"]);
+  });
 });
