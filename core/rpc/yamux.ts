@@ -43,6 +43,8 @@ const streamsMaxDefault = 4096;
  * normally keep up, so this limit is rarely reached.
  */
 const sessionBytesMax = 8 * 1024 * 1024;
+/** The memory of a buffered frame besides its content, which may be a single byte. */
+const frameOverheadBytes = 256;
 const controlBytesMax = 64 * 1024;
 const keepAliveIntervalDefault: Millis = 30_000;
 const writeTimeoutDefault: Millis = 10_000;
@@ -205,7 +207,7 @@ export class YamuxSession {
   #streamFrame({ type, flags, length }: Head, stream: Stream | undefined, content: Bytes): void {
     if (stream === undefined) return;
     if (type === frameType.windowUpdate) stream.credited(length);
-    else if (length > 0 && stream.received(content)) this.#bufferedBytes += length;
+    else if (length > 0 && stream.received(content)) this.#bufferedBytes += length + frameOverheadBytes;
     if (flags & flag.rst) {
       this.#forget(stream);
       stream.fail(new AgentError("connection-closed", { message: "connection reset" }));
@@ -235,7 +237,7 @@ export class YamuxSession {
       data: (id, content) => this.#send(frame(frameType.data, 0, id, content.length, content), false),
       control: (flags, id, credit) => this.#control(frameType.windowUpdate, flags, id, credit),
       consumed: (length) => {
-        this.#bufferedBytes -= length;
+        this.#bufferedBytes -= length + frameOverheadBytes;
         if (this.#bufferedBytes <= sessionBytesMax) this.#consumed?.();
       },
       done: (stream) => this.#forget(stream),

@@ -126,6 +126,19 @@ describe("yamux", () => {
     await slow.drained();
   });
 
+  it("a session stops reading at 8 MiB of memory, also if that holds frames of one byte each", async () => {
+    const accepted: YamuxStream[] = [];
+    const { near } = bare("server", (stream) => accepted.push(stream));
+    const opening = (id: number): Bytes => Uint8Array.of(0, 1, 0, 1, 0, 0, 0, id, 0, 0, 0, 0);
+    const frames = new Array<Bytes>(40_000).fill(Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 1, 7));
+    near.write(concat([opening(1), ...frames, opening(3)]));
+    await settled();
+    assert.equal(accepted.length, 1);
+    for (const _ of frames) await accepted[0]?.read();
+    await settled();
+    assert.equal(accepted.length, 2);
+  });
+
   it("a peer that sends beyond the window loses the connection with go-away 1", async () => {
     const accepted: YamuxStream[] = [];
     const { near, session, written } = bare("server", (stream) => accepted.push(stream));
