@@ -141,6 +141,27 @@ describe("a materialized view at a client agent", () => {
     }
   });
 
+  it("gives a token that is restricted or deleted the server's reply, whatever the default policy", async () => {
+    for (const policy of ["deny", "allow"]) {
+      await using rig = await start({ acl: { ...aclConfig.acl, default_policy: policy, down_policy: "allow" } });
+      const { server, client, reply } = rig;
+      const call = aclApi((path, init) => server.fetch(path, init));
+      const everything = 'node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }';
+      await reply(client, "index=1", managementSecret);
+      for (const denied of ['service "web"', 'service_prefix "w"', 'node_prefix "n"', undefined]) {
+        const Name = `p${denied?.length}`;
+        const { ID } = await call("PUT policy", { Name, Rules: everything });
+        const { AccessorID, SecretID: token } = await call("PUT token", { Policies: [{ ID }] });
+        assert.equal((await reply(client, "", token)).backend, "streaming");
+        if (denied === undefined) await call(`DELETE token/${AccessorID}`);
+        else await call(`PUT policy/${ID}`, { Name, Rules: `${everything} ${denied} { policy = "deny" }` });
+        const answer = await reply(client, "stale", token);
+        assert.doesNotMatch(answer.body, /10\.0\.0\.1/);
+        assert.equal(answer.status, (await reply(server, "stale", token)).status);
+      }
+    }
+  });
+
   it("does not show by its index that a hidden instance has changed, and ends with its token", async () => {
     await using rig = await start({ acl: aclConfig.acl });
     const { server, client, reply } = rig;

@@ -229,6 +229,8 @@ export class HealthViews {
       // A wait without news ends with the word of a server, as any other blocking query does.
       meta = hasChanged ? view.meta : await this.#confirm(entry, request.options, cancel);
     }
+    // Nothing watches the reader's token, which may have been revoked before a later change.
+    if (entry.token !== (request.options.token ?? "") && meta?.index !== view.index) meta = undefined;
     if (meta !== undefined && !ended.aborted) {
       const { meta: shown, rendered } = await this.#render(entry, request);
       const { knownLeader, lastContact } = meta;

@@ -23,7 +23,13 @@ import { parseEntry } from "../../../../core/connect/entry-rules.ts";
 type Query = Partial<QueryOf<"checkedInstances">>;
 type Answer = Shared<{ readonly instances: readonly CheckedInstance[] }>;
 
-function clientWith({ limits, error }: Pick<HealthViewsOptions, "limits"> & { error?: AgentError } = {}) {
+interface ClientOptions extends Pick<HealthViewsOptions, "limits"> {
+  readonly error?: AgentError;
+  /** Runs while the reply to a call is on its way. */
+  readonly meanwhile?: () => Promise<void>;
+}
+
+function clientWith({ limits, error, meanwhile }: ClientOptions = {}) {
   const catalog = new Catalog();
   const clock = new VirtualClock();
   const meta = (index: number) => ({ index, knownLeader: true, lastContact: 7 });
@@ -49,7 +55,11 @@ function clientWith({ limits, error }: Pick<HealthViewsOptions, "limits"> & { er
     config: () => ({ datacenter: "dc1", defaultQueryTime: 600_000, maxQueryTime: 600_000 }),
     isEnabled: () => true,
     ...(limits && { limits }),
-    call: async (call, options) => call.result(await serve(call.method, argsOf(call, { ...options, datacenter: "dc1" }), {})),
+    async call(call, options) {
+      const reply = await serve(call.method, argsOf(call, { ...options, datacenter: "dc1" }), {});
+      await meanwhile?.();
+      return call.result(reply);
+    },
     calls: {
       stream({ method, args, cancel }, take) {
         sent.streams++;
@@ -248,6 +258,17 @@ describe("the views of a client agent", () => {
     await client.apply(register("n1000", { port: 81 }));
     const answers = await Promise.all(watchers);
     assert.deepEqual([client.sent.streams, new Set(answers.map((answer) => answer?.rendered)).size], [3, 1]);
+  });
+
+  it("show another token no change that is later than the server's check of that token", async () => {
+    const changes = [register("n2", {})];
+    const client = clientWith({ meanwhile: (): Promise<void> => client.apply(...changes.splice(0)) });
+    await client.apply(register("n1", {}));
+    await client.lookUp();
+    await client.start({}, "default", { token: "other" });
+    assert.deepEqual(client.sent.calls.splice(0), ["Health.Subscribe", "Health.ServiceIndex", "Health.ServiceNodes 0"]);
+    await client.start({}, "default", { token: "other" });
+    assert.deepEqual(client.sent.calls, ["Health.ServiceIndex"]);
   });
 
   it("count the memory of an instance once, however many tokens see it", async () => {
