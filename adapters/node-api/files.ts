@@ -108,15 +108,11 @@ export class NodeFileStore implements FileStore {
   }
 
   delete(name: string): Promise<void> {
-    return this.#inTurn(name, "remove", async (path) => {
-      try {
-        await this.#changeName(path, this.#fileSystem.unlink(path));
-      } catch (error) {
-        const code = errnoOf(error);
-        if (code === "ENOENT" || code === "ENOTDIR") return;
-        throw error;
-      }
-    });
+    // The folder is synced even if the file is missing, because an earlier removal may have failed
+    // to do so.
+    return this.#inTurn(name, "remove", (path) =>
+      this.#changeName(path, this.#fileSystem.unlink(path).catch(ignoreMissing)).catch(ignoreMissing),
+    );
   }
 
   async list(prefix: string): Promise<readonly string[]> {
@@ -129,13 +125,15 @@ export class NodeFileStore implements FileStore {
   }
 
   /**
-   * Removes unfinished files of processes that were killed. Errors are ignored, because such files
-   * only take up space.
+   * Removes unfinished files of processes that were killed, and syncs the names that they have
+   * changed, because this process builds on them. Errors are ignored, so that an agent with a
+   * broken disk still starts.
    */
   async sweep(): Promise<void> {
     const names: string[] = [];
-    await this.#collect(this.#root, names, (name) => unfinishedPattern.test(name));
+    const folders = await this.#collect(this.#root, names, (name) => unfinishedPattern.test(name));
     for (const name of names) await this.#fileSystem.unlink(join(this.#root, name)).catch(() => undefined);
+    for (const folder of folders) await syncDirectory(this.#fileSystem, folder).catch(() => undefined);
   }
 
   /** Waits until all changes are finished. */
@@ -145,24 +143,26 @@ export class NodeFileStore implements FileStore {
 
   /**
    * Adds the names of the files below a directory. A symbolic link is a name of its own and is not
-   * followed.
+   * followed. Returns the directories that it has read.
    */
-  async #collect(directory: string, names: string[], wanted: (name: string) => boolean): Promise<void> {
+  async #collect(directory: string, names: string[], wanted: (name: string) => boolean): Promise<readonly string[]> {
     let found: Awaited<ReturnType<typeof readTyped>>;
     try {
       found = await readTyped(this.#fileSystem, directory);
     } catch (error) {
       const code = errnoOf(error);
-      if (code === "ENOENT" || code === "ENOTDIR") return;
+      if (code === "ENOENT" || code === "ENOTDIR") return [];
       throw storageFailed(`list ${directory}`, error);
     }
     const folder = relative(this.#root, directory).split(sep).join("/");
+    const read = [directory];
     for (const entry of found) {
       const name = folder === "" ? entry.name : `${folder}/${entry.name}`;
       if (this.#reserved.has(name)) continue;
-      if (entry.isDirectory()) await this.#collect(join(directory, entry.name), names, wanted);
+      if (entry.isDirectory()) read.push(...(await this.#collect(join(directory, entry.name), names, wanted)));
       else if (!isBeaconName(entry.name) && wanted(entry.name)) names.push(name);
     }
+    return read;
   }
 
   async #inTurn(name: string, act: string, change: (path: string) => Promise<void>): Promise<void> {
@@ -220,6 +220,11 @@ export class NodeFileStore implements FileStore {
     }
     return join(this.#root, checked);
   }
+}
+
+function ignoreMissing(error: unknown): void {
+  const code = errnoOf(error);
+  if (code !== "ENOENT" && code !== "ENOTDIR") throw error;
 }
 
 function readTyped(fileSystem: FileSystem, directory: string) {

@@ -7,6 +7,9 @@
  * A change never waits in its middle, so it sees the whole effect of those before it. If the disk
  * fails, all changes fail that are about the same service or check, because a later one may build
  * on an earlier one. The others go on.
+ *
+ * A change that has failed stays in memory unless it is undone, so its caller's next attempt may
+ * find nothing left to do. Therefore the next group begins with the writes of the failed changes.
  */
 import type { CheckRecord } from "../../catalog/model/records.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../definitions/definitions.ts";
@@ -16,6 +19,8 @@ import type { Persisted } from "./persisted.ts";
 /** The changes of a group are made in one turn. */
 const groupSizeMax = 32;
 const openFilesMax = 32;
+/** Older failed changes are given up, so that a broken disk does not fill the memory. */
+const failedChangesMax = 256;
 
 /** Makes a change in memory, and returns the function that answers its caller after the commit. */
 type Member = (files: FileChanges) => () => void;
@@ -26,6 +31,7 @@ export class GroupCommit {
   #waiting: Member[] | undefined;
   /** Settles when the last group has ended. */
   #last: Promise<unknown> = Promise.resolve();
+  #failed: readonly Change[] = [];
 
   constructor(persisted: Persisted | undefined) {
     this.#persisted = persisted;
@@ -56,10 +62,10 @@ export class GroupCommit {
   alone(change: (files: FileChanges) => Promise<void>): Promise<void> {
     this.#waiting = undefined;
     return this.#inTurn(async () => {
-      const files = new FileChanges();
+      const files = new FileChanges(this.#failed);
       const outcome = files.begin();
       await change(files);
-      await files.commit(this.#persisted);
+      this.#failed = await files.commit(this.#persisted);
       if (outcome.failure !== undefined) throw outcome.failure;
     });
   }
@@ -72,9 +78,9 @@ export class GroupCommit {
 
   async #commit(group: readonly Member[]): Promise<void> {
     if (this.#waiting === group) this.#waiting = undefined;
-    const files = new FileChanges();
+    const files = new FileChanges(this.#failed);
     const answers = group.map((member) => member(files));
-    await files.commit(this.#persisted);
+    this.#failed = await files.commit(this.#persisted);
     for (const answer of answers) answer();
   }
 }
@@ -85,9 +91,9 @@ export class GroupCommit {
  * whose service is missing.
  */
 const stages = [
+  "forgetTtlState",
   "forgetSidecar",
   "forgetService",
-  "resetCheck",
   "saveCheck",
   "forgetCheck",
   "saveService",
@@ -100,6 +106,8 @@ type Write = (persisted: Persisted) => Promise<void>;
 interface Change {
   /** The services and checks that it is about. */
   readonly keys: Set<string>;
+  /** Each adds one of its writes to a group. */
+  readonly steps: ((files: FileChanges) => void)[];
   readonly undos: ((files: FileChanges) => void)[];
   /** The error that has kept it from the disk. */
   failure: unknown;
@@ -115,14 +123,23 @@ export class FileChanges {
   /** The latest comes first. */
   readonly #changes: Change[] = [];
 
+  /** Begins with the writes of changes that have failed before. */
+  constructor(failed: readonly Change[]) {
+    for (const { steps } of failed) {
+      this.begin();
+      for (const step of steps) step(this);
+    }
+  }
+
   /** Begins the change to which the next calls belong. Its failure is known after the commit. */
   begin(): { readonly failure: unknown } {
-    const change: Change = { keys: new Set(), undos: [], failure: undefined };
+    const change: Change = { keys: new Set(), steps: [], undos: [], failure: undefined };
     this.#changes.unshift(change);
     return change;
   }
 
   saveService(definition: ServiceDefinition, id: string): void {
+    this.#changes[0]?.steps.push((files) => files.saveService(definition, id));
     this.#dropService(id);
     this.#add(definition.isSidecar ? "saveSidecar" : "saveService", serviceKey(id), (persisted) =>
       persisted.saveService(definition, id),
@@ -130,21 +147,30 @@ export class FileChanges {
   }
 
   forgetService(id: string, isSidecar = false): void {
+    this.#changes[0]?.steps.push((files) => files.forgetService(id, isSidecar));
     this.#dropService(id);
     this.#add(isSidecar ? "forgetSidecar" : "forgetService", serviceKey(id), (persisted) => persisted.forgetService(id));
   }
 
   saveCheck(definition: CheckDefinition, record: CheckRecord): void {
+    this.#changes[0]?.steps.push((files) => files.saveCheck(definition, record));
     const key = checkKey(definition.id);
     // The new check must not inherit the TTL state of one that this group has removed.
-    if (this.#writes.forgetCheck?.delete(key)) this.#add("resetCheck", key, (persisted) => persisted.forgetCheck(definition.id));
+    if (this.#writes.forgetCheck?.delete(key))
+      this.#add("forgetTtlState", key, (persisted) => persisted.forgetTtlState(definition.id));
     this.#add("saveCheck", key, (persisted) => persisted.saveCheck(definition, record));
     if (record.serviceId !== "") this.#changes[0]?.keys.add(serviceKey(record.serviceId));
   }
 
   forgetCheck(id: string): void {
+    this.#changes[0]?.steps.push((files) => files.forgetCheck(id));
     this.#writes.saveCheck?.delete(checkKey(id));
     this.#add("forgetCheck", checkKey(id), (persisted) => persisted.forgetCheck(id));
+  }
+
+  /** The change finds the check as it should be, but an earlier change may not have written it. */
+  awaitCheck(id: string): void {
+    this.#changes[0]?.keys.add(checkKey(id));
   }
 
   /** `undo` takes the change back if it fails. The latest change is taken back first. */
@@ -152,9 +178,12 @@ export class FileChanges {
     this.#changes[0]?.undos.unshift(undo);
   }
 
-  /** Does not reject if a write fails. The changes that need it get its error. */
-  async commit(persisted: Persisted | undefined): Promise<void> {
-    if (persisted === undefined) return;
+  /**
+   * Does not reject if a write fails. The changes that need it get its error. Resolves with those
+   * whose writes are still to be made, in their order.
+   */
+  async commit(persisted: Persisted | undefined): Promise<readonly Change[]> {
+    if (persisted === undefined) return [];
     const failed = new Set<string>();
     const attempt = async ([key, write]: readonly [string, Write]): Promise<void> => {
       if (!failed.has(key)) await write(persisted).catch((error: unknown) => this.#fail(key, error, failed));
@@ -163,12 +192,14 @@ export class FileChanges {
       const writes = this.#writes[stage];
       if (writes !== undefined) await mapConcurrently([...writes], openFilesMax, attempt);
     }
-    const undos = this.#changes.flatMap(({ failure, undos }) => (failure === undefined ? [] : undos));
-    if (undos.length === 0) return;
-    const undone = new FileChanges();
+    const unwritten = this.#changes.filter(({ failure, steps }) => failure !== undefined && steps.length > 0);
+    const undos = unwritten.flatMap((change) => change.undos);
+    const kept = unwritten.slice(0, failedChangesMax).reverse();
+    if (undos.length === 0) return kept;
+    const undone = new FileChanges(kept);
     undone.begin();
     for (const undo of undos) undo(undone);
-    await undone.commit(persisted);
+    return undone.commit(persisted);
   }
 
   /** Fails the changes about `key`, and so those about anything else that they are about. */

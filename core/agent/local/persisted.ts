@@ -44,6 +44,7 @@ export interface Persisted {
   saveCheck(definition: CheckDefinition, record: CheckRecord): Promise<void>;
   /** Forgets the check and its TTL state. */
   forgetCheck(id: string): Promise<void>;
+  forgetTtlState(checkId: string): Promise<void>;
   /** Logs a failure, and never rejects. */
   saveTtlState(checkId: string, status: string, output: string, ttl: Millis): Promise<void>;
 }
@@ -63,6 +64,13 @@ export function createPersisted(options: PersistedOptions): Persisted {
   const states = new Folder(options, "checks/state");
   /** The checks that may have a file in `states`. Most are no TTL checks, and have none. */
   const withState = new Set<string>();
+  const forgetTtlState = async (id: string): Promise<void> => {
+    if (!withState.delete(id)) return;
+    await states.delete(id).catch((error: unknown) => {
+      withState.add(id);
+      throw error;
+    });
+  };
   return {
     defaults: async () => [...(await configs.readAll(readDefaultsFile, defaultsFile)).values()],
     saveDefaults: (id, defaults) =>
@@ -80,9 +88,11 @@ export function createPersisted(options: PersistedOptions): Persisted {
     forgetService: (id) => services.delete(id),
     saveCheck: (definition, record) => checks.put(definition.id, checkFile(definition, record)),
     async forgetCheck(id) {
+      // After a crash, a later check with this ID would inherit a state that was left behind.
+      await forgetTtlState(id);
       await checks.delete(id);
-      if (withState.delete(id)) await states.delete(id);
     },
+    forgetTtlState,
     saveTtlState(checkId, status, output, ttl) {
       withState.add(checkId);
       return states

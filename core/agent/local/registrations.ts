@@ -61,8 +61,9 @@ export class Registrations implements LocalApi {
   /** The IDs of the services that a `sidecar_service` has defined. */
   readonly #sidecars = new Set<string>();
   readonly #commits: GroupCommit;
+  /** For each TTL check, the first write of the status that it has now. */
+  readonly #statusWrites = new Map<string, { readonly status: string; readonly written: Promise<void> | undefined }>();
   #runner: ChecksDriver | undefined;
-  #lastTtlWrite: Promise<void> | undefined;
 
   constructor(options: RegistrationsOptions) {
     this.#options = options;
@@ -227,17 +228,17 @@ export class Registrations implements LocalApi {
     this.#runner?.remove(id);
     this.#deferred.get(id)?.cancel();
     this.#deferred.delete(id);
+    this.#statusWrites.delete(id);
     this.#state.removeCheck(id);
   }
 
   async updateTtl(checkId: string, status: "passing" | "warning" | "critical", output: string): Promise<void> {
     if (!["passing", "warning", "critical"].includes(status))
       refuseIf(`Invalid check status: '${status}'. Give passing, warning or critical`);
-    const before = this.#state.checks.get(checkId)?.check.status;
     if (this.#runner?.updateTtl(checkId, status, output) !== true)
       throw rejected(`CheckID ${JSON.stringify(checkId)} does not have associated TTL`);
     // Otherwise a crash could bring the old status back. A lost heartbeat only ends the TTL sooner.
-    if (status !== before) await this.#lastTtlWrite;
+    await this.#statusWrites.get(checkId)?.written;
   }
 
   checkRuns(checkId: string): CheckRuns {
@@ -308,7 +309,9 @@ export class Registrations implements LocalApi {
       this.#deferred.delete(checkId);
     }
     const ttl = this.#runner?.definitionOf(checkId)?.ttl ?? 0;
-    if (ttl > 0) this.#lastTtlWrite = this.#options.persisted?.saveTtlState(checkId, status, output, ttl);
+    if (ttl <= 0) return;
+    const written = this.#options.persisted?.saveTtlState(checkId, status, output, ttl);
+    if (this.#statusWrites.get(checkId)?.status !== status) this.#statusWrites.set(checkId, { status, written });
   }
 
   /**
@@ -474,8 +477,8 @@ export class Registrations implements LocalApi {
 
   #setMaintenance(files: FileChanges, enable: boolean, check: CheckFields, token: string): void {
     const known = this.#state.checks.has(check.checkId);
-    if (enable === known) return;
-    if (enable) {
+    if (enable === known) files.awaitCheck(check.checkId);
+    else if (enable) {
       this.#state.setCheck(check, token);
       this.#options.logger.log(
         "info",

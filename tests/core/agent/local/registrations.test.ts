@@ -59,12 +59,12 @@ function registrationsOver(clock: VirtualClock, persisted: Partial<Persisted> | 
 }
 
 describe("an update of a TTL check", () => {
-  it("is acknowledged only when a new status is on the disk, and a heartbeat at once", async () => {
+  it("is acknowledged only when a new status is on the disk, also if it is repeated, and a heartbeat at once", async () => {
     const clock = new VirtualClock();
     const disk: string[] = [];
     const saved = (): Promise<void> => Promise.resolve();
     const saveTtlState: Persisted["saveTtlState"] = (_id, status) =>
-      new Promise((resolve) => void clock.after(1, () => resolve(void disk.push(status))));
+      new Promise((resolve) => void clock.after(2, () => resolve(void disk.push(status))));
     const { registrations } = registrationsOver(clock, { saveCheck: saved, saveTtlState }, () => ({}));
     const check = { ...noCheck, id: "app", name: "app", ttl: 10_000 };
     await registrations.registerCheck(check);
@@ -73,7 +73,9 @@ describe("an update of a TTL check", () => {
       return true;
     };
     registrations.attach({ updateTtl, definitionOf: () => check } as never);
-    await run(clock, [registrations.updateTtl("app", "passing", "").then(() => assert.deepEqual(disk, ["passing"]))]);
+    const update = (): Promise<void> =>
+      registrations.updateTtl("app", "passing", "").then(() => assert.equal(disk[0], "passing"));
+    await run(clock, [update(), update()]);
     await registrations.updateTtl("app", "passing", "");
   });
 });
@@ -93,6 +95,7 @@ describe("registrations", () => {
       forgetService: (id) => later(5, () => void kept.delete(id)),
       saveCheck: ({ id }) => later(1, () => void kept.add(id)),
       forgetCheck: (id) => later(5, () => void kept.delete(id)),
+      forgetTtlState: () => later(5, () => {}),
     } satisfies Partial<Persisted>;
     const { state, registrations } = registrationsOver(clock, persisted, () => ({}));
     await run(clock, [registrations.registerService(web)]);
