@@ -61,7 +61,7 @@ export class ViewCluster {
   readonly servers: ({ readonly agent: Agent; readonly context: ServerContext; applied: LogIndex } | undefined)[] = [];
   client!: Agent;
   /** By log index. */
-  readonly #states = new Map<LogIndex, string>();
+  readonly #states = new Map<LogIndex, State>();
   /** The log indexes that consistent reads have proved to be committed, and when. */
   readonly #proved: { readonly index: LogIndex; readonly at: Millis }[] = [{ index: 0, at: 0 }];
 
@@ -120,7 +120,7 @@ export class ViewCluster {
       const result = apply(index, ...rest);
       const hidden = catalog.evaluate<"aclPolicy">({ kind: "aclPolicy", by: "id", value: policyId }).answer?.description;
       const { answer } = catalog.evaluate<"checkedInstances">(query);
-      this.#states.set(index, summaryOf(answer.filter(({ node }) => !this.#hasAcls || node.node !== hidden)));
+      this.#states.set(index, { instances: answer, hidden: this.#hasAcls ? hidden : undefined });
       server.applied = index;
       return result;
     };
@@ -167,7 +167,12 @@ export class ViewCluster {
       (keepsView ? store.sharedNow<{ summary: string }>(request.key, consistency, token) : undefined) ??
       (await store.readShared({ ...request, ...(keepsView && { keepsView }) }, { minIndex, wait, cancel }));
     const { summary } = rendered;
-    const latest = Math.max(-1, ...[...this.#states].flatMap(([index, state]) => (state === summary ? index : [])));
+    // Permissions are checked before and after a read. A restore may undo a change in between.
+    const { hidden } = this.#latest;
+    const fits = (state: State): boolean =>
+      summary === seenIn(state) ||
+      (!meta.isStreamed && state.hidden !== hidden && summary === seenIn({ instances: state.instances, hidden }));
+    const latest = [...this.#states].reduce((found, [index, state]) => (index > found && fits(state) ? index : found), -1);
     if (latest < 0) throw new Violation("an answer is a state of the catalog", summary);
     const provedAt = (time: Millis): LogIndex =>
       Math.max(0, ...this.#proved.flatMap(({ index, at }) => (at <= time ? index : [])));
@@ -178,8 +183,24 @@ export class ViewCluster {
   }
 
   get current(): string {
-    return this.#states.get(Math.max(...this.#states.keys())) ?? "";
+    return seenIn(this.#latest);
   }
+
+  get #latest(): State {
+    return this.#states.get(Math.max(...this.#states.keys())) as State;
+  }
+}
+
+interface State {
+  readonly instances: readonly CheckedInstance[];
+  /** The node that the token may not read. */
+  readonly hidden: string | undefined;
+  summary?: string;
+}
+
+function seenIn(state: State): string {
+  state.summary ??= summaryOf(state.instances.filter(({ node }) => node.node !== state.hidden));
+  return state.summary;
 }
 
 /** Registers an instance with a check whose output is `output`. */
