@@ -28,7 +28,7 @@ import { stateBytesMax, writeArchive } from "./format.ts";
 import {
   type ArchiveSource,
   archiveIn,
-  listLeftBehind,
+  listDropped,
   readRows,
   requireRestorable,
   type VerifiedArchive,
@@ -138,10 +138,10 @@ export class Archives {
     try {
       const verified = await verifyArchive(crypto, archive);
       requireRestorable(verified, partial, "consul snapshot restore -partial, PUT /v1/snapshot?partial");
-      const { meta, survey } = verified;
+      const { meta, summary } = verified;
       const { index } = meta;
-      if (survey !== undefined && survey.leftBehind.size > 0)
-        logger.log("warn", "the snapshot holds what is not kept here; leaving it behind", { what: listLeftBehind(survey) });
+      if (summary !== undefined && summary.dropped.size > 0)
+        logger.log("warn", "the snapshot holds what is not kept here; leaving it behind", { what: listDropped(summary) });
       logger.log("info", "restoring a snapshot", { index });
       await this.#replay(id, archive, verified, onlyIfNew);
       logger.log("info", "restored a snapshot", { index });

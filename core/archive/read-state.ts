@@ -53,7 +53,7 @@ const recordLimits = { valuesMax: 1024 * 1024 };
 /** More rows than this do not fit into a restore, however small they are. */
 const recordsMax = 32 * 1024 * 1024;
 /** The memory for what the first pass keeps. A small file can unpack to gigabytes of that. */
-const surveyBytesMax = 256 * 1024 * 1024;
+const summaryBytesMax = 256 * 1024 * 1024;
 /** Further kinds of records that are left behind are counted together. */
 const namesMax = 64;
 const nameBytesMax = 256;
@@ -80,7 +80,7 @@ const leftOutTypes: ReadonlyMap<number, string> = new Map([
 const firstEnterpriseType = 64;
 const loginTypes: ReadonlySet<string> = new Set(["jwt", "kubernetes"]);
 
-export interface StateSurvey {
+export interface StateSummary {
   readonly lastIndex: LogIndex;
   readonly kvIndex: LogIndex;
   readonly indexes: ReadonlyMap<Topic, LogIndex>;
@@ -90,7 +90,7 @@ export interface StateSurvey {
    */
   readonly firstRows: readonly Row[];
   /** The names of what Proconsul cannot honour, such as "peerings", with the number of records. */
-  readonly leftBehind: ReadonlyMap<string, number>;
+  readonly dropped: ReadonlyMap<string, number>;
 }
 
 /** The first bytes of the state: a msgpack map with the single key LastIndex. */
@@ -105,22 +105,22 @@ export function looksLikeConsulState(start: Bytes): boolean {
  * Reads a state to its end. Throws `rejected` if it is malformed, or if it holds something that can
  * neither be restored nor be left behind safely.
  */
-export async function surveyState(source: ByteSource): Promise<StateSurvey> {
+export async function scanState(source: ByteSource): Promise<StateSummary> {
   const reader = new RecordReader(source);
   let lastIndex = await reader.head();
   let kvIndex = 0;
   const indexes = new Map<Topic, LogIndex>();
-  const keep = budget(surveyBytesMax);
+  const keep = budget(summaryBytesMax);
   const raise = (topic: Topic, index: LogIndex): void => {
     if (!indexes.has(topic)) keep([topic, index]);
     indexes.set(topic, Math.max(indexes.get(topic) ?? 0, index));
   };
   const firstRows: Row[] = [];
   const authority = new ConsulCa();
-  const leftBehind = new Map<string, number>();
+  const dropped = new Map<string, number>();
   const leave = (name: string): void => {
-    const counted = leftBehind.has(name) || leftBehind.size < namesMax ? name : "other records";
-    leftBehind.set(counted, (leftBehind.get(counted) ?? 0) + 1);
+    const counted = dropped.has(name) || dropped.size < namesMax ? name : "other records";
+    dropped.set(counted, (dropped.get(counted) ?? 0) + 1);
   };
   const examine = (type: number, value: Value): true => {
     const { rows = [], lost } = translate(type, value);
@@ -150,7 +150,7 @@ export async function surveyState(source: ByteSource): Promise<StateSurvey> {
     raise(topics.ca, ca.modifyIndex);
     lastIndex = Math.max(lastIndex, ca.modifyIndex);
   }
-  return { lastIndex, kvIndex, indexes, firstRows, leftBehind };
+  return { lastIndex, kvIndex, indexes, firstRows, dropped };
 }
 
 /**
@@ -168,7 +168,7 @@ function budget(bytesMax: number): <Kept>(kept: Kept) => Kept {
 /** Reads the same state again and yields it as frames of a catalog snapshot. */
 export async function* translateState(
   source: ByteSource,
-  survey: StateSurvey,
+  summary: StateSummary,
   crypto: Crypto,
   onRow?: (row: Row) => void,
 ): AsyncGenerator<Bytes> {
@@ -180,9 +180,9 @@ export async function* translateState(
     const token = table === "tokens" ? (row as TokenRecord) : undefined;
     return writer.row(table, token ? { ...token, secretHash: hashSecret(crypto, token.secret) } : row, sizeOf(row));
   };
-  yield writer.begin(survey);
-  for (const index of survey.indexes) yield* write(["indexes", index]);
-  for (const row of survey.firstRows) yield* write(row);
+  yield writer.begin(summary);
+  for (const index of summary.indexes) yield* write(["indexes", index]);
+  for (const row of summary.firstRows) yield* write(row);
   for (let record = await reader.next(translate); record !== undefined; record = await reader.next(translate))
     for (const row of record.rows ?? []) if (row[0] !== "authMethods") for (const frame of write(row)) yield frame;
   yield* writer.end();

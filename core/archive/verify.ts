@@ -12,7 +12,7 @@ import { laterEntryOf } from "./consul-entries.ts";
 import type { Row } from "./consul-records.ts";
 import { type ArchiveMeta, decompressed, readArchive, stateBytesMax } from "./format.ts";
 import { Pipe } from "./pipe.ts";
-import { looksLikeConsulState, type StateSurvey, surveyState, translateState } from "./read-state.ts";
+import { looksLikeConsulState, type StateSummary, scanState, translateState } from "./read-state.ts";
 
 /** The name of the format is within this many bytes from the start of a catalog snapshot. */
 const formatWithinBytes = 64;
@@ -29,7 +29,7 @@ export function archiveIn(file: Bytes, compression: Compression): ArchiveSource 
 export interface VerifiedArchive {
   readonly meta: ArchiveMeta;
   /** Undefined for a snapshot of the catalog itself, as earlier releases of Proconsul saved it. */
-  readonly survey: StateSurvey | undefined;
+  readonly summary: StateSummary | undefined;
   /** Why the state cannot be restored. The archive may still be a good backup of Consul. */
   readonly refusal?: unknown;
 }
@@ -40,8 +40,8 @@ export async function verifyArchive(crypto: Crypto, archive: ArchiveSource): Pro
     // An error of the whole archive takes precedence over an error in its state. So the archive is
     // always read to its end.
     const found = await surveyAny(source).then(
-      (survey) => ({ survey }),
-      (refusal: unknown) => ({ survey: undefined, refusal }),
+      (summary) => ({ summary }),
+      (refusal: unknown) => ({ summary: undefined, refusal }),
     );
     while ((await source.read()) !== undefined);
     return found;
@@ -52,26 +52,26 @@ export async function verifyArchive(crypto: Crypto, archive: ArchiveSource): Pro
 /**
  * Throws `rejected` unless the whole state can be restored, or with `partial` a safe part of it.
  */
-export function requireRestorable({ survey, refusal }: VerifiedArchive, partial: boolean, partialFlag: string): void {
+export function requireRestorable({ summary, refusal }: VerifiedArchive, partial: boolean, partialFlag: string): void {
   if (refusal !== undefined) throw refusal;
-  if (partial || survey === undefined || survey.leftBehind.size === 0) return;
+  if (partial || summary === undefined || summary.dropped.size === 0) return;
   throw rejected(
-    `Cannot restore the snapshot: it holds what Proconsul does not keep: ${listLeftBehind(survey)}. Remove them in Consul and save again, or leave them behind (${partialFlag})`,
+    `Cannot restore the snapshot: it holds what Proconsul does not keep: ${listDropped(summary)}. Remove them in Consul and save again, or leave them behind (${partialFlag})`,
   );
 }
 
-export function listLeftBehind({ leftBehind }: StateSurvey): string {
-  return [...leftBehind].map(([name, count]) => `${name} (${count})`).join(", ");
+export function listDropped({ dropped }: StateSummary): string {
+  return [...dropped].map(([name, count]) => `${name} (${count})`).join(", ");
 }
 
 /** Reads the archive again, and gives its state to `consume` as a snapshot of the catalog. */
 export async function readRows<Result>(
   crypto: Crypto,
   archive: ArchiveSource,
-  { survey, onRow }: Pick<VerifiedArchive, "survey"> & { readonly onRow?: ((row: Row) => void) | undefined },
+  { summary, onRow }: Pick<VerifiedArchive, "summary"> & { readonly onRow?: ((row: Row) => void) | undefined },
   consume: (frames: AsyncIterable<Bytes>) => Promise<Result>,
 ): Promise<Result> {
-  const frames = (source: ByteSource) => (survey === undefined ? allOf(source) : translateState(source, survey, crypto, onRow));
+  const frames = (source: ByteSource) => (summary === undefined ? allOf(source) : translateState(source, summary, crypto, onRow));
   return (await readState(crypto, archive(), (source) => consume(frames(source)))).result;
 }
 
@@ -82,7 +82,7 @@ export async function readRows<Result>(
 export async function checkRows(
   crypto: Crypto,
   archive: ArchiveSource,
-  { survey, refusal }: VerifiedArchive,
+  { summary, refusal }: VerifiedArchive,
   visit?: (row: Row) => void,
 ): Promise<readonly string[]> {
   if (refusal !== undefined) throw refusal;
@@ -91,7 +91,7 @@ export async function checkRows(
     visit?.(row);
     if (row[0] === "configEntries" || row[0] === "intentions") entries.push(row);
   };
-  await readRows(crypto, archive, { survey, onRow }, async (frames) => {
+  await readRows(crypto, archive, { summary, onRow }, async (frames) => {
     const reader = new SnapshotReader(new Tables(new Watches()), "check-only");
     for await (const frame of frames) reader.push(frame);
     reader.finish();
@@ -99,9 +99,9 @@ export async function checkRows(
   return [...new Set(entries.flatMap((row) => laterEntryOf(row) ?? []))];
 }
 
-async function surveyAny(source: ByteSource): Promise<StateSurvey | undefined> {
+async function surveyAny(source: ByteSource): Promise<StateSummary | undefined> {
   const start = await startOf(source);
-  if (looksLikeConsulState(start)) return surveyState(followed(start, source));
+  if (looksLikeConsulState(start)) return scanState(followed(start, source));
   if (text(start.subarray(0, formatWithinBytes)).includes(snapshotFormat)) return undefined;
   throw rejected(
     "Cannot restore the snapshot: its state is neither Proconsul's nor Consul's. Use a file of `consul snapshot save`",

@@ -70,7 +70,7 @@ function* stateRecords({ tables, kvIndex }: CatalogSnapshot, crypto: Crypto): Ge
 
 function rowEncoders(): Readonly<Record<string, (row: never) => ConsulRecord>> {
   const authors = new AuthorRuns();
-  const spellings = new Spellings();
+  const canonicalNames = new CanonicalNames();
   const acl = (table: AclTable) => [table, (row: AclRecords[AclTable]) => [aclRecordType[table], encodeAclRecord(table, row)]];
   return {
     ...Object.fromEntries((Object.keys(aclRecordType) as AclTable[]).map(acl)),
@@ -79,18 +79,18 @@ function rowEncoders(): Readonly<Record<string, (row: never) => ConsulRecord>> {
       { ...encodeAclRecord("authMethods", method), ...configFields(method.config) },
     ],
     nodes(node: NodeRecord) {
-      spellings.define(node.node);
+      canonicalNames.define(node.node);
       const { Meta: meta = null, ...fields } = encodeNode(node);
       return [recordType.register, { ...fields, NodeMeta: meta }];
     },
     services(service: ServiceRecord) {
-      spellings.define(service.node, service.id);
+      canonicalNames.define(service.node, service.id);
       // The mark says that a transparent proxy has no virtual IP to lose.
       const proxy = service.proxy === undefined ? { Proxy: null } : { [additions]: true };
-      return onNode(spellings.of(service.node), { Service: { ...encodeService(service), ...proxy } });
+      return onNode(canonicalNames.of(service.node), { Service: { ...encodeService(service), ...proxy } });
     },
     checks(check: CheckRecord) {
-      const [node, serviceId] = [spellings.of(check.node), spellings.of(check.node, check.serviceId)];
+      const [node, serviceId] = [canonicalNames.of(check.node), canonicalNames.of(check.node, check.serviceId)];
       // An empty definition would be half of the record.
       const definition = isEmpty(check.definition) && { Definition: null };
       return onNode(node, {
@@ -99,7 +99,7 @@ function rowEncoders(): Readonly<Record<string, (row: never) => ConsulRecord>> {
     },
     sessions: (session: SessionRecord) => [
       recordType.session,
-      adding(encodeSession({ ...session, node: spellings.of(session.node) }), session.isEnding),
+      adding(encodeSession({ ...session, node: canonicalNames.of(session.node) }), session.isEnding),
     ],
     coordinates: (entry: CoordinateEntry) => [recordType.coordinates, [encodeCoordinateEntry(entry)]],
     autopilot: (settings: AutopilotRecord) => [recordType.autopilot, encodeAutopilot(settings)],
@@ -119,7 +119,7 @@ function rowEncoders(): Readonly<Record<string, (row: never) => ConsulRecord>> {
  * Beyond ASCII, Go and JavaScript differ in the names that are equal but for case, and Consul
  * crashes on a check whose service it cannot find. So a reference is written as its row spells it.
  */
-class Spellings {
+class CanonicalNames {
   readonly #names = new Map<string, string>();
 
   define(node: string, serviceId?: string): void {

@@ -7,7 +7,7 @@ import { createAgent } from "../support/embedded.ts";
 const headers = { "X-Consul-Token": "root" };
 
 /** For each snapshot, what its refusal names. It is then restored in part. */
-const leftBehind: Readonly<Record<string, RegExp | undefined>> = {
+const dropped: Readonly<Record<string, RegExp | undefined>> = {
   "1.21-plain": undefined,
   "1.21-usual": undefined,
   "1.21-rich": undefined,
@@ -56,7 +56,7 @@ function withoutServers(exchanges: readonly Exchange[]): readonly Exchange[] {
 }
 
 describe("a recorded snapshot", () => {
-  for (const [name, refusal] of Object.entries(leftBehind)) {
+  for (const [name, refusal] of Object.entries(dropped)) {
     it(`${name} is restored, and again after Proconsul has saved it`, async () => {
       const path = recordingPath(`snapshots/${name}.snap`);
       const acl = { enabled: true, default_policy: "deny", tokens: { initial_management: "root", agent: "root" } };

@@ -50,7 +50,7 @@ export function createLeader({ clock, catalog, write, members = () => [], announ
   return {
     leader: new Leader({
       routines: () => [],
-      initialRestore: { isPossible: false, run: async () => {}, awaitsMembers: false },
+      initialRestore: { mayBeNeeded: false, run: async () => {}, awaitsMembers: false },
       ...given,
       sessions,
       autopilot: idle,

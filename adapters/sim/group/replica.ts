@@ -168,7 +168,7 @@ export class Replica {
     this.#sessions = new Sessions(given);
     this.#leaderRoutines = new Leader({
       routines: () => [],
-      initialRestore: { isPossible: false, run: async () => {}, awaitsMembers: false },
+      initialRestore: { mayBeNeeded: false, run: async () => {}, awaitsMembers: false },
       ...given,
       ...withoutGossip,
       ...configOf(options),

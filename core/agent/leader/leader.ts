@@ -61,7 +61,7 @@ export interface LeaderOptions {
   readonly sessions: Sessions;
   readonly autopilot: Pick<Autopilot, "start" | "look" | "stop">;
   readonly health: Pick<HealthWatch, "start" | "stop">;
-  readonly initialRestore: ReconciliationOptions["initialRestore"] & { readonly isPossible: boolean; run(): Promise<void> };
+  readonly initialRestore: ReconciliationOptions["initialRestore"] & { readonly mayBeNeeded: boolean; run(): Promise<void> };
 }
 
 export class Leader {
@@ -116,7 +116,7 @@ export class Leader {
 
   async #attempt(stage: number, onLeading: () => void): Promise<void> {
     const { raft, members, clock, initialRestore } = this.#options;
-    if (initialRestore.isPossible) await initialRestore.run();
+    if (initialRestore.mayBeNeeded) await initialRestore.run();
     if (stage !== this.#stage) return;
     const begun = clock.monotonic();
     this.#barriers.add(1);

@@ -24,7 +24,7 @@ import type { Millis } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import type { Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
-import { isFirstStart, keepConsulOut } from "./raft/foreign-log.ts";
+import { isFirstStart, markAsProconsul } from "./raft/foreign-log.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 import { readTimeout } from "./read-barrier.ts";
 
@@ -54,7 +54,7 @@ export class InitialRestore {
   }
 
   /** False if {@link run} has certainly nothing to do. */
-  get isPossible(): boolean {
+  get mayBeNeeded(): boolean {
     return this.#options.config.restore !== "" || this.#options.catalog.isNew;
   }
 
@@ -79,7 +79,7 @@ export class InitialRestore {
         const verified = await verifyArchive(runtime.crypto, archive);
         requireRestorable(verified, config.restorePartial, "-restore-partial");
         await checkRows(runtime.crypto, archive, verified);
-        await keepConsulOut(files);
+        await markAsProconsul(files);
       }
       return { restore: toHex(runtime.crypto.sha256().update(file.content).digest()).slice(0, digestLength) };
     } catch (cause) {

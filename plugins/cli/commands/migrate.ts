@@ -41,8 +41,8 @@ not, and with 1 if the cluster cannot be read.`,
     const self = await orFail(failed, api.getJson("/v1/agent/self"));
     const members = await orFail(failed, api.getJson("/v1/agent/members"));
     const datacenters = await orFail(failed, api.getJson("/v1/catalog/datacenters"));
-    const leftBehind = verified.survey?.leftBehind ?? new Map();
-    const { lines, movesWhole } = report({ inventory, leftBehind, refusal, self, members, datacenters });
+    const dropped = verified.summary?.dropped ?? new Map();
+    const { lines, movesWhole } = report({ inventory, dropped, refusal, self, members, datacenters });
     say(context, lines.join("\n"));
     return movesWhole ? 0 : 2;
   },

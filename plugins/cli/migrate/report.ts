@@ -42,7 +42,7 @@ export class Inventory {
 
 interface Findings {
   readonly inventory: Inventory;
-  readonly leftBehind: ReadonlyMap<string, number>;
+  readonly dropped: ReadonlyMap<string, number>;
   /** Why the restore fails even with -restore-partial. */
   readonly refusal: string | undefined;
   /** The answers of /v1/agent/self, /v1/agent/members and /v1/catalog/datacenters. */
@@ -52,18 +52,18 @@ interface Findings {
 }
 
 export function report(findings: Findings): { readonly lines: readonly string[]; readonly movesWhole: boolean } {
-  const { inventory, leftBehind, refusal } = findings;
+  const { inventory, dropped, refusal } = findings;
   const moving = Object.entries(tableNames).flatMap(([table, name]) => {
     const count = inventory.counts.get(table);
     return count === undefined || refusal !== undefined ? [] : [`${name}: ${count}`];
   });
   const unsupported = unsupportedFeatures(findings);
-  const staying = [...(refusal === undefined ? [] : [refusal]), ...[...leftBehind].map(([name, count]) => `${name}: ${count}`)];
+  const staying = [...(refusal === undefined ? [] : [refusal]), ...[...dropped].map(([name, count]) => `${name}: ${count}`)];
   const envoy = [...inventory.proxyNodes].map(([kind, nodes]) => `${kind} on ${someOf([...nodes])}`);
   const verdict =
     refusal !== undefined
       ? "This cluster cannot move until that is changed."
-      : leftBehind.size > 0
+      : dropped.size > 0
         ? "The servers refuse this snapshot, unless you start them with -restore-partial."
         : unsupported.length > 0
           ? "The data moves, but not everything will work."

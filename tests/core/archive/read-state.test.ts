@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { fc } from "../../support/property.ts";
-import { looksLikeConsulState, surveyState, translateState } from "../../../core/archive/read-state.ts";
+import { looksLikeConsulState, scanState, translateState } from "../../../core/archive/read-state.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import { readArchive } from "../../../core/archive/format.ts";
 import { sourceOf } from "../../../core/codec/value-stream.ts";
@@ -28,9 +28,9 @@ async function captured(): Promise<Bytes> {
 }
 
 async function translated(state: Bytes): Promise<Bytes> {
-  const survey = await surveyState(sourceOf(state));
+  const summary = await scanState(sourceOf(state));
   const frames: Bytes[] = [];
-  for await (const frame of translateState(sourceOf(state), survey, createCrypto())) frames.push(frame);
+  for await (const frame of translateState(sourceOf(state), summary, createCrypto())) frames.push(frame);
   return concat(frames);
 }
 
@@ -40,11 +40,11 @@ describe("a state of the original Consul", () => {
     assert.equal(looksLikeConsulState(new Uint8Array([0x81, 0xa9])), false);
   });
 
-  it("is surveyed: its indexes, and what is not kept here", async () => {
-    const survey = await surveyState(sourceOf(await captured()));
-    assert.deepEqual([survey.lastIndex, survey.kvIndex], [19, 16]);
-    assert.deepEqual(Object.fromEntries(survey.leftBehind), {});
-    assert.deepEqual(Object.fromEntries(survey.indexes), {
+  it("is scanned: its indexes, and what is not kept here", async () => {
+    const summary = await scanState(sourceOf(await captured()));
+    assert.deepEqual([summary.lastIndex, summary.kvIndex], [19, 16]);
+    assert.deepEqual(Object.fromEntries(summary.dropped), {});
+    assert.deepEqual(Object.fromEntries(summary.indexes), {
       checks: 14,
       coordinates: 19,
       nodes: 14,
@@ -71,7 +71,7 @@ describe("a state of the original Consul", () => {
   it("may have settings of servers that are newer than its last index", async () => {
     const settings = encode({ MaxTrailingLogs: 7, CreateIndex: 4, ModifyIndex: 99 });
     const state = concat([await captured(), Uint8Array.of(9), settings]);
-    assert.equal((await surveyState(sourceOf(state))).lastIndex, 99);
+    assert.equal((await scanState(sourceOf(state))).lastIndex, 99);
     const catalog = new Catalog();
     const restoring = catalog.restore();
     restoring.push(await translated(state));
@@ -87,7 +87,7 @@ describe("a state of the original Consul", () => {
     Kind: "connect-proxy",
     Proxy: { DestinationServiceName: "a", Mode: "transparent" },
   };
-  const leftBehind: readonly (readonly [name: string, type: number, value: Encodable])[] = [
+  const dropped: readonly (readonly [name: string, type: number, value: Encodable])[] = [
     ["peerings", 35, "any bytes"],
     ["nodes, services and checks imported from peers", 0, { Node: "far", PeerName: "other" }],
     ["nodes, services and checks imported from peers", 0, { Node: "far", Service: { ID: "db", PeerName: "other" } }],
@@ -99,10 +99,10 @@ describe("a state of the original Consul", () => {
     ["records of a later Consul with the type 50", 50, {}],
     ["records of Consul Enterprise with the type 69", 69, {}],
   ];
-  for (const [name, type, value] of leftBehind)
+  for (const [name, type, value] of dropped)
     it(`names ${name}`, async () => {
-      const survey = await surveyState(sourceOf(await extended(type, value)));
-      assert.deepEqual([...survey.leftBehind], [[name, 1]]);
+      const summary = await scanState(sourceOf(await extended(type, value)));
+      assert.deepEqual([...summary.dropped], [[name, 1]]);
     });
 
   it("does not make a peer's node a local one", async () => {
@@ -132,7 +132,7 @@ describe("a state of the original Consul", () => {
         const [type, value] = record(String(count));
         return count > 80 ? undefined : concat([Uint8Array.of(type), encode(value)]);
       };
-      await assert.rejects(surveyState({ read }), /its indexes, auth methods and CA exceed/);
+      await assert.rejects(scanState({ read }), /its indexes, auth methods and CA exceed/);
     });
 
   it("may have an unfinished write, whose map has numbers as keys", async () => {

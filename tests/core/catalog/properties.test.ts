@@ -11,7 +11,7 @@ import { type Bytes, compareAsUtf8, concat, equalBytes } from "../../../core/typ
 import { assert, describe, it } from "../../support/harness.ts";
 import { anyCommand, anyKvOp, sessionIds } from "./random-commands.ts";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
-import { surveyState, translateState } from "../../../core/archive/read-state.ts";
+import { scanState, translateState } from "../../../core/archive/read-state.ts";
 import { writeState } from "../../../core/archive/write-state.ts";
 import { sourceOf } from "../../../core/codec/value-stream.ts";
 
@@ -132,7 +132,7 @@ describe("the catalog, whatever was applied", () => {
         const catalog = applied(commands);
         const state = concat([...writeState(catalog.snapshot("operator"), crypto)]);
         const frames: Bytes[] = [];
-        for await (const frame of translateState(sourceOf(state), await surveyState(sourceOf(state)), crypto)) frames.push(frame);
+        for await (const frame of translateState(sourceOf(state), await scanState(sourceOf(state)), crypto)) frames.push(frame);
         const [after, before] = [rowsOf(restored(frames)), rowsOf(restored([...catalog.snapshot("operator")]))];
         assert.deepEqual(withoutUndefined(after), withoutUndefined(before));
       }),

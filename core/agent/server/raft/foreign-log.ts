@@ -32,7 +32,7 @@ export async function isFirstStart(files: Pick<FileStore, "get" | "list">, isRes
 }
 
 /** Makes Consul refuse this directory until the folder `raft` is moved away. */
-export function keepConsulOut(files: Pick<FileStore, "put">): Promise<void> {
+export function markAsProconsul(files: Pick<FileStore, "put">): Promise<void> {
   const explanation =
     "This is Proconsul's log. Before you start Consul here, move the folder raft away, and run consul migrate back.\n";
   return files.put(`${consulLog}/README`, utf8(explanation));

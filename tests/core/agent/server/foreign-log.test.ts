@@ -1,6 +1,6 @@
 /** A server does not begin empty on a data directory that is in the middle of a move. */
 import { memoryStorage } from "../../../../adapters/shared/memory.ts";
-import { isFirstStart, keepConsulOut } from "../../../../core/agent/server/raft/foreign-log.ts";
+import { isFirstStart, markAsProconsul } from "../../../../core/agent/server/raft/foreign-log.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 
@@ -29,7 +29,7 @@ describe("the data directory of a server", () => {
 
   it("is still new after a first start that only kept Consul out", async () => {
     const files = await directory({});
-    await keepConsulOut(files);
+    await markAsProconsul(files);
     assert.equal(await isFirstStart(files, true), true);
   });
 });
