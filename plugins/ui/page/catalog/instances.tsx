@@ -1,6 +1,6 @@
 import { visible } from "../base/words.ts";
-import { CommandButton, Table } from "../parts/parts.ts";
-import { NameCell, Pulse, StateCell } from "./health.tsx";
+import { CommandButton, Mark, Table } from "../parts/parts.ts";
+import { NameCell, Pulse, StateCell, Tags } from "./health.tsx";
 import { endpointOf, type Instance } from "./model.ts";
 import type { Past } from "./past.ts";
 import { commandsOf, maintenance, removal } from "./repairs.tsx";
@@ -15,6 +15,23 @@ export function InstanceButtons({ instance }: { instance: Instance }) {
   );
 }
 
+/** The sidecars, the version and the tags of an instance. */
+export function InstanceLabels({ instance: { sidecars, record } }: { instance: Instance }) {
+  const version = record.Meta?.["version"];
+  return (
+    <div class="row labels small dim">
+      {sidecars.map(({ key, health }) => (
+        <span key={key} class={`state ${health}`}>
+          <Mark health={health} spoken />
+          {t.sidecar}
+        </span>
+      ))}
+      {version && <span class="cut brief">{t.version(visible(version))}</span>}
+      <Tags tags={record.Tags ?? []} />
+    </div>
+  );
+}
+
 /** The instances of a node, named by their service, or those of a service, named by their node. */
 export function InstanceTable({
   instances,
@@ -25,7 +42,7 @@ export function InstanceTable({
   by: "service" | "node";
   past: Past | undefined;
 }) {
-  const labels = [t[by], t.address, t.health, ...(past ? [t.lastDay] : []), t.actions];
+  const labels = [t[by], t.address, t.tags, t.health, ...(past ? [t.lastDay] : []), t.actions];
   const cells = (instance: Instance) => (
     <>
       <NameCell subject={instance} text={by === "node" ? instance.node.name : instance.name} />
@@ -33,6 +50,9 @@ export function InstanceTable({
         <div class="cut brief">
           {by === "node" ? visible(endpointOf(instance)) : instance.record.Port ? `:${instance.record.Port}` : ""}
         </div>
+      </td>
+      <td class="max no-phone">
+        <InstanceLabels instance={instance} />
       </td>
       <StateCell subject={instance} />
       {past && (

@@ -24,6 +24,20 @@ export interface ServiceRecord {
   readonly Port?: number;
   readonly Meta: Meta;
   readonly Weights?: { readonly Passing: number; readonly Warning: number } | null;
+  /** "connect-proxy", a kind of gateway, or nothing. */
+  readonly Kind?: string;
+  readonly Proxy?: {
+    readonly DestinationServiceName?: string;
+    readonly DestinationServiceID?: string;
+    readonly Upstreams?: readonly Upstream[] | null;
+  } | null;
+}
+
+export interface Upstream {
+  readonly DestinationName: string;
+  readonly DestinationType?: string;
+  readonly DestinationPeer?: string;
+  readonly Datacenter?: string;
 }
 
 export interface NodeRecord {
@@ -48,6 +62,10 @@ export interface Instance extends Rated {
   readonly node: Node;
   readonly record: ServiceRecord;
   readonly address: string;
+  /** Its sidecar proxies. They are in no list, and their checks bear on `health`. */
+  readonly sidecars: readonly Instance[];
+  /** The health without the sidecars, which is the one that DNS uses. */
+  readonly ownHealth: Health;
 }
 
 export interface Node extends Rated {
@@ -87,7 +105,7 @@ export function healthOf({ CheckID, Status }: Check): Health {
 export const worst = (all: readonly Health[]): Health => all.reduce((a, b) => (severity[b] > severity[a] ? b : a), "ok");
 export const isTroubled = ({ health }: { health: Health }): boolean => health === "crit" || health === "warn";
 /** DNS hands out instances that warn, too. */
-export const answers = ({ health }: Rated): boolean => health === "ok" || health === "warn";
+export const answers = ({ ownHealth }: Instance): boolean => ownHealth === "ok" || ownHealth === "warn";
 
 const tallies = new WeakMap<readonly Rated[], Record<Health, number>>();
 
@@ -208,17 +226,51 @@ function buildNode(record: NodeRecord, order: Order): Node {
   };
   for (const service of record.Services ?? []) {
     const bearing = [...machineChecks, ...(byService.get(service.ID) ?? [])];
+    const health = rate(bearing);
     instances.push({
       kind: "instance",
       key: keyOn(node.name, service.ID),
       name: service.Service,
-      health: rate(bearing),
+      health,
+      ownHealth: health,
+      sidecars: noSidecars,
       checks: bearing,
       node,
       record: service,
       address: service.Address || record.Address,
     });
   }
+  foldSidecars(instances);
   instances.sort(order);
   return node;
+}
+
+const noSidecars: readonly Instance[] = [];
+const isProxy = ({ record }: Instance): boolean => record.Kind === "connect-proxy";
+
+/** Moves each proxy among the instances of a node into its destination, if that is one of them. */
+function foldSidecars(instances: Instance[]): void {
+  if (!instances.some(isProxy)) return;
+  const proxies = instances.filter(isProxy);
+  const byId = new Map(instances.filter((one) => !isProxy(one)).map((one) => [one.record.ID, one]));
+  const byName = grouped([...byId.values()], ({ name }) => name);
+  for (const proxy of proxies) {
+    const { DestinationServiceName: name = "", DestinationServiceID } = proxy.record.Proxy ?? {};
+    const namesakes = byName.get(name);
+    const served = byId.get(DestinationServiceID || (namesakes?.length === 1 ? namesakes[0]!.record.ID : ""));
+    if (served?.name !== name || isProxy(served)) byId.set(proxy.record.ID, proxy);
+    else byId.set(served.record.ID, withSidecar(served, proxy));
+  }
+  instances.length = 0;
+  for (const instance of byId.values()) instances.push(instance);
+}
+
+function withSidecar(instance: Instance, sidecar: Instance): Instance {
+  return {
+    ...instance,
+    // The maintenance of a sidecar must not hide a failure of the service.
+    health: instance.ownHealth === "maint" ? "maint" : worst([instance.health, sidecar.health]),
+    checks: [...instance.checks, ...sidecar.checks.filter(({ ServiceID }) => ServiceID !== "")],
+    sidecars: [...instance.sidecars, sidecar],
+  };
 }

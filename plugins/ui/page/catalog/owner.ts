@@ -78,7 +78,8 @@ export async function remove(target: Target): Promise<unknown> {
 /** An agent holds definitions that the catalog lacks, so its entries cannot be brought back. */
 export const canRestore = (target: Target): boolean => nodeOf(target).agent === "none";
 
-export const ownChecks = (target: Target) => target.checks.filter((check) => target.kind === "node" || check.ServiceID !== "");
+export const ownChecks = (target: Target) =>
+  target.checks.filter((check) => target.kind === "node" || check.ServiceID === target.record.ID);
 
 /** Asks the leader with the operation "get" of a transaction, which can carry any name. */
 async function exists(kind: "Node" | "Service" | "Check", fields: object, dc: string): Promise<boolean> {
@@ -111,6 +112,6 @@ export async function restore(target: Target, dc = datacenter.value): Promise<Ta
   const { Services: _, Meta, ...fields } = target.record;
   if (await exists("Node", { Node: { Node: target.name } }, dc)) newer.push(target);
   else await register(target, { ...fields, NodeMeta: Meta, Checks: target.machineChecks }, dc);
-  for (const instance of target.instances) newer.push(...(await restore(instance, dc)));
+  for (const instance of target.instances.flatMap((one) => [one, ...one.sidecars])) newer.push(...(await restore(instance, dc)));
   return newer;
 }

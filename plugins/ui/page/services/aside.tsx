@@ -27,7 +27,7 @@ export function Aside({ service }: { service: Service }) {
   const about: Fact[] = [
     ...metaFacts(Object.fromEntries(shared)),
     [t.port, some(records.map(({ Port }) => String(Port || "")))],
-    [t.weights, some(records.map(({ Weights }) => `${Weights?.Passing ?? 1} / ${Weights?.Warning ?? 1}`))],
+    [t.weights, some(records.map(({ Weights }) => t.weighted(Weights?.Passing ?? 1, Weights?.Warning ?? 1)))],
   ];
   return (
     <div class="stack">
@@ -63,7 +63,7 @@ function Reach({ service }: { service: Service }) {
 export function Metadata({ service }: { service: Service }) {
   const groups = [...grouped(service.instances, ({ record }) => JSON.stringify([record.Tags ?? [], record.Meta ?? {}]))];
   const factsOf = ({ record }: Instance): Fact[] => [
-    [t.tags, record.Tags?.map(visible).join(", ") || "–"],
+    [common.tags, record.Tags?.map(visible).join(", ") || "–"],
     ...metaFacts(record.Meta),
   ];
   return (

@@ -1,7 +1,7 @@
 import { useLive } from "../base/live.ts";
 import { durationText, now } from "../base/time.ts";
 import { shellWord, visible } from "../base/words.ts";
-import { type Check, healthOf, type Node } from "../catalog/model.ts";
+import { type Check, healthOf, type Instance } from "../catalog/model.ts";
 import { checkPath } from "../catalog/owner.ts";
 import { runCheck } from "../catalog/repairs.tsx";
 import { t as common } from "../catalog/words.ts";
@@ -19,7 +19,10 @@ interface Runs {
 }
 
 /** `asks` allows polling the owner. A passing check is one line, unless `whole` is set. */
-export function CheckCard({ check, node, asks, whole }: { check: Check; node: Node; asks: boolean; whole: boolean }) {
+export function CheckCard(props: { check: Check; instance: Instance; asks: boolean; whole: boolean }) {
+  const { check, instance, asks, whole } = props;
+  const { node } = instance;
+  const ofSidecar = instance.sidecars.some(({ record }) => record.ID === check.ServiceID);
   const health = healthOf(check);
   const brief = health === "ok" && !whole;
   const runs = useLive<Runs>(asks && !brief ? checkPath("runs", node, check) : undefined).data;
@@ -27,6 +30,7 @@ export function CheckCard({ check, node, asks, whole }: { check: Check; node: No
     <>
       <Mark health={health} spoken />
       <h2 class="h3 cut">{visible(check.Name)}</h2>
+      {ofSidecar && <span class="tag">{common.sidecar}</span>}
     </>
   );
   if (brief)

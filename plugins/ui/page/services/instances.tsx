@@ -4,11 +4,12 @@ import { href, navigate, route, setQuery } from "../base/router.ts";
 import { visible } from "../base/words.ts";
 import { hrefOf } from "../catalog/catalog.ts";
 import { Pulse, State } from "../catalog/health.tsx";
-import { InstanceButtons, InstanceTable } from "../catalog/instances.tsx";
-import { endpointOf, gossipCheck, healthOf, type Instance, type Service, severity } from "../catalog/model.ts";
+import { InstanceButtons, InstanceLabels, InstanceTable } from "../catalog/instances.tsx";
+import { answers, endpointOf, gossipCheck, healthOf, type Instance, type Service, severity } from "../catalog/model.ts";
 import type { Past } from "../catalog/past.ts";
 import { commandsOf } from "../catalog/repairs.tsx";
 import { leadingTokens, matcher } from "../catalog/search.ts";
+import { t as common } from "../catalog/words.ts";
 import { Mark, SearchField } from "../parts/parts.ts";
 import { isTouched, useSteady, useStepping } from "../parts/steady.ts";
 import { CheckCard } from "./check.tsx";
@@ -95,17 +96,23 @@ function Row({ instance, chosen, asks, past }: { instance: Instance; chosen: boo
     >
       <div class="top">
         <Mark health={health} spoken />
-        <a class="cut" href={hrefOf(instance)} aria-expanded={open} onClick={toggle}>
-          <b>{visible(node.name)}</b> <span class="faint mono no-phone">{visible(endpointOf(instance))}</span>
-        </a>
+        <div class="which">
+          <a class="cut" href={hrefOf(instance)} aria-expanded={open} onClick={toggle}>
+            <b>{visible(node.name)}</b> <span class="faint mono no-phone">{visible(endpointOf(instance))}</span>
+          </a>
+          <InstanceLabels instance={instance} />
+        </div>
         <div class="small no-phone dim">{health === "ok" ? t.passingWith(checks.length) : <State subject={instance} />}</div>
         <div class="no-phone day-pulse">{past && <Pulse subject={instance} past={past} />}</div>
         <InstanceButtons instance={instance} />
       </div>
+      <SidecarNote instance={instance} />
       {open &&
         checks
           .slice(0, checksMax)
-          .map((check) => <CheckCard key={check.CheckID} check={check} node={node} asks={asks || chosen} whole={chosen} />)}
+          .map((check) => (
+            <CheckCard key={check.CheckID} check={check} instance={instance} asks={asks || chosen} whole={chosen} />
+          ))}
       {chosen && (
         <div class="check small dim">
           <p>
@@ -117,8 +124,27 @@ function Row({ instance, chosen, asks, past }: { instance: Instance; chosen: boo
               {t.openNode(visible(node.name))}
             </a>
           </p>
+          {instance.sidecars.map((sidecar) => (
+            <p key={sidecar.key}>
+              {common.sidecar}{" "}
+              <code>
+                {visible(sidecar.record.ID)} · {visible(endpointOf(sidecar))}
+              </code>
+            </p>
+          ))}
         </div>
       )}
     </div>
+  );
+}
+
+/** Says nothing if the service itself is as bad: a sidecar's alias check then only repeats that. */
+function SidecarNote({ instance }: { instance: Instance }) {
+  if (instance.health === instance.ownHealth) return null;
+  return (
+    <p class="sidecar-note">
+      {t.sidecarFails[instance.health]}
+      {answers(instance) && t.dnsIgnores}
+    </p>
   );
 }

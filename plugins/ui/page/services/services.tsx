@@ -26,7 +26,10 @@ export function Page() {
   const [name] = route.value.rest;
   const draw = (catalog: Catalog) => {
     if (!name) return <Services catalog={catalog} />;
-    const service = catalog.services.find((service) => service.name === name);
+    // Events, and the links of other tools, name a sidecar by its own service name.
+    const service =
+      catalog.services.find((service) => service.name === name) ??
+      catalog.services.find(({ instances }) => instances.some(({ sidecars }) => sidecars.some((one) => one.name === name)));
     return service ? (
       <ServicePage key={name} service={service} catalog={catalog} />
     ) : (
@@ -45,7 +48,7 @@ function Services({ catalog }: { catalog: Catalog }) {
     { label: common.health, sort: "health" },
     { label: common.instances, sort: "instances", span: 2 },
     ...(past ? [{ label: common.lastDay, class: "roomy" }] : []),
-    { label: t.tags, class: "roomy" },
+    { label: common.tags, class: "roomy" },
   ];
   const cells = (service: Service) => {
     const [answering, all] = [service.instances.filter(answers).length, service.instances.length];
@@ -104,7 +107,7 @@ async function register({ name, address, port, tags, url }: typeof blank): Promi
 
 function RegisterDialog() {
   const [form, setForm] = useState(blank);
-  const labels = { name: t.name, address: common.address, port: t.port, tags: t.tags, url: t.checkUrl };
+  const labels = { name: t.name, address: common.address, port: t.port, tags: common.tags, url: t.checkUrl };
   return (
     <Dialog title={t.registerService} icon="services">
       <p class="dim">{t.belongsTo(visible(self.value?.Config.NodeName ?? ""))}</p>

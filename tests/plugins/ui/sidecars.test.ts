@@ -1,0 +1,47 @@
+/** The web UI shows a sidecar proxy as a part of the instance that it serves. */
+import { finish } from "../../../core/types/steps.ts";
+import { answers, buildCatalog, type Check, type ServiceRecord } from "../../../plugins/ui/page/catalog/model.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+
+const plain = (Service: string, ID = Service): ServiceRecord => ({ ID, Service, Tags: null, Address: "", Meta: null });
+const proxy = (DestinationServiceName: string, DestinationServiceID = ""): ServiceRecord => ({
+  ...plain("proxy"),
+  Kind: "connect-proxy",
+  Proxy: { DestinationServiceName, DestinationServiceID },
+});
+
+function failing(ServiceID: string, CheckID = ServiceID): Check {
+  return { Node: "n", CheckID, Status: "critical", ServiceID, ServiceName: ServiceID, Name: "", Notes: "", Output: "down" };
+}
+
+const catalogOf = (Services: ServiceRecord[], Checks: Check[] = []) =>
+  finish(buildCatalog([{ ID: "", Node: "n", Address: "10.0.0.1", Meta: null, Services, Checks }]));
+
+describe("the web UI's sidecars", () => {
+  const listings: [string, ServiceRecord[], string][] = [
+    ["folds a proxy into the instance that it names", [proxy("web", "b"), plain("web", "a"), plain("web", "b")], "a b+proxy"],
+    ["folds a proxy that names only the service into its only instance", [plain("web"), proxy("web")], "web+proxy"],
+    ["lists a proxy that could serve either of two instances", [plain("web", "a"), plain("web", "b"), proxy("web")], "proxy a b"],
+    ["lists a proxy whose destination is not registered", [plain("db"), proxy("web", "web")], "db proxy"],
+    ["lists a proxy that names the instance of another service", [plain("db"), proxy("web", "db")], "db proxy"],
+    ["lists a gateway", [{ ...plain("edge"), Kind: "ingress-gateway" }], "edge"],
+  ];
+  for (const [name, services, expected] of listings)
+    it(name, () => {
+      const catalog = catalogOf(services);
+      for (const instances of [catalog.instances, catalog.nodes[0]!.instances, catalog.services.flatMap((one) => one.instances)])
+        assert.equal(instances.map((one) => [one, ...one.sidecars].map(({ record }) => record.ID).join("+")).join(" "), expected);
+    });
+
+  const resting = (id: string) => failing(id, `_service_maintenance:${id}`);
+  const ratings: [string, Check[], string, boolean][] = [
+    ["fails an instance with its sidecar, though DNS still returns it", [failing("proxy")], "crit", true],
+    ["lets the maintenance of a sidecar hide no failure of the service", [resting("proxy"), failing("web")], "crit", false],
+    ["lets the maintenance of the service hide a failure of its sidecar", [resting("web"), failing("proxy")], "maint", false],
+  ];
+  for (const [name, checks, health, inDns] of ratings)
+    it(name, () => {
+      const [instance] = catalogOf([plain("web"), proxy("web", "web")], checks).instances;
+      assert.deepEqual([instance!.health, answers(instance!)], [health, inDns]);
+    });
+});
