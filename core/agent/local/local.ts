@@ -146,16 +146,18 @@ export class LocalState {
 
   /**
    * Updates the status and output of a check. The result says when to send it to the catalog: "now"
-   * for a new status, "later" for a new output alone, and "nothing" if neither has changed.
+   * for a new status or a first failure, "later" for a new output alone, and otherwise "nothing".
    */
   updateCheck(id: string, status: CheckFields["status"], output: string): "now" | "later" | "nothing" {
     const entry = this.#checks.get(id);
     if (entry === undefined) return "nothing";
     const { check } = entry;
+    const isFirst = this.untestedChecks.delete(id);
     // Anti-entropy may be holding the check back until it has a result.
-    if (this.untestedChecks.delete(id) && !entry.inSync) this.#onChange();
+    if (isFirst && !entry.inSync) this.#onChange();
     if (check.status === status && check.output === output) return "nothing";
-    const owed = check.status === status ? "later" : "now";
+    // A check begins as critical, so only its output tells that it has run and failed.
+    const owed = check.status !== status || (isFirst && status === "critical") ? "now" : "later";
     const inSync = owed === "later" && entry.inSync;
     this.#putCheck({ ...entry, check: { ...check, status, output }, inSync });
     this.#visible();

@@ -242,6 +242,17 @@ describe("anti-entropy", () => {
     assert.equal(catalog.checks.get("disk")?.output, "2 %");
   });
 
+  it("sends the output of a first failure at once, although the status stays critical", async () => {
+    const { state, catalog } = await running();
+    state.untestedChecks.add("disk");
+    state.setCheck(check("disk", { status: "critical", output: "" }), "");
+    await settle();
+    assert.equal(state.updateCheck("disk", "critical", "full"), "now");
+    await settle();
+    assert.equal(catalog.checks.get("disk")?.output, "full");
+    assert.equal(state.updateCheck("disk", "critical", "still full"), "later");
+  });
+
   it("a change made while its service is on the way is sent too", async () => {
     const { state, catalog } = await running();
     state.setService(service("web"), "");
