@@ -115,10 +115,10 @@ describe("the pages Cluster and Events", needsChromium, () => {
 
   it("put the consequences of a lost node under it, and show hostile names as text", () =>
     visit(site.url("events"), {}, async (page) => {
-      const loss = line(page, "worker-04 stopped answering");
-      for (const text of ["search-indexer has no instance left", "the lock cron/reindex was released"])
+      const loss = line(page, "worker-04 failed");
+      for (const text of ["search-indexer has no healthy instance left", "the lock cron/reindex was released"])
         await sees(loss, `therefore ${text}`);
-      await sees(loss, "it is removed by itself after 9 h");
+      await sees(loss, "it is removed automatically after 9 h");
       await sees(page, `${hostile.markup} joined`);
       await sees(page, "invoice‹U+202E›gnp.exe‹U+200B› joined");
       await accessible(page);
@@ -129,7 +129,7 @@ describe("the pages Cluster and Events", needsChromium, () => {
       await sees(page, "因此 search-indexer 已无可用实例");
       await accessible(page);
       await page.goto(site.url("cluster"));
-      for (const text of ["集群健康，可容忍 1 台服务器故障", "有 1 个成员失联：worker-04。", "200 ms"]) await sees(page, text);
+      for (const text of ["集群健康，可容忍 1 台服务器故障", "有 1 个客户端失联：worker-04。", "200 ms"]) await sees(page, text);
       await accessible(page);
     }));
 
@@ -137,8 +137,8 @@ describe("the pages Cluster and Events", needsChromium, () => {
     visit(site.url("cluster"), {}, async (page) => {
       await sees(page, "The cluster is healthy and can lose one server");
       await comparesKeys(page);
-      await sees(page, /Lost since \d\d:\d\d. It is removed by itself in 8 h \d+ min/);
-      await page.getByLabel("seen from").selectOption("db-01");
+      await sees(page, /Failed since \d\d:\d\d. It is removed automatically in 8 h \d+ min/);
+      await page.getByLabel("measured from").selectOption("db-01");
       const dot = page.locator(".map g").filter({ hasText: `${hostile.markup}, 10.0 ms` });
       const [x, y] = (await dot.getAttribute("transform"))!.slice("translate(".length, -1).split(" ").map(Number);
       const [rx, ry] = await Promise.all(["rx", "ry"].map((name) => page.locator(".map ellipse").nth(1).getAttribute(name)));
@@ -151,10 +151,10 @@ describe("the pages Cluster and Events", needsChromium, () => {
       await sees(page, "Removed worker-04");
       const heir = await site.group.follower();
       await pressButton(page, `Actions: ${heir.name}`);
-      await page.getByRole("menuitem", { name: `Let ${heir.name} lead` }).press("Enter");
-      await sees(page, `${heir.name} has been leading for`);
+      await page.getByRole("menuitem", { name: `Transfer leadership to ${heir.name}` }).press("Enter");
+      await sees(page, `${heir.name} has been the leader for`);
       await page.keyboard.type("ge");
-      await sees(line(page, "worker-04 left"), "therefore search-indexer was removed");
+      await sees(line(page, "worker-04 was removed without having recovered"), "therefore search-indexer was removed");
     }));
 
   it("keep 10,000 changes in at most 60 rows, and an old failure among them", async () => {
@@ -181,7 +181,7 @@ describe("the pages Cluster and Events", needsChromium, () => {
     await visit(site.url("cluster", last.agent), {}, async (page) => {
       await sees(page, "can lose one server");
       await site.group.kill(await site.group.leader());
-      await sees(page, /can lose no (more|server)/);
+      await sees(page, "cannot lose another server");
       for (const other of site.group.running.filter((server) => server !== last)) await site.group.kill(other);
       await sees(page.locator("h1"), "The cluster has no leader");
       await sees(page, new RegExp(`^\\[{"id":"[\\w-]+","address":"127.0.0.1:${last.ports.server}"}\\]$`));
@@ -202,7 +202,7 @@ describe("the pages Cluster and Events before real Consul servers", {
       await until<unknown[]>(site.agent.ports.http, "/v1/health/checks/ledger?stale", (checks) => checks.length === 1);
       await visit(served.url.href, {}, async (page) => {
         await page.getByRole("link", { name: "Cluster", exact: true }).first().click();
-        for (const text of ["can lose one server", /consul-\d is leading/]) await sees(page, text);
+        for (const text of ["can lose one server", /consul-\d is the leader/]) await sees(page, text);
         await comparesKeys(page);
         await button(page, "Transfer").click();
         await sees(page, "These servers cannot transfer leadership.");

@@ -29,22 +29,22 @@ describe("a night with the web UI", needsChromium, () => {
       await heading(page, "All 40 services are passing");
       await site.putKeys({ "config/payments/limit": "1", "config/cart/limit": "1" });
       await Promise.all([spoil(site, shop), loseWorker(site, shop)]);
-      await heading(page, "Two services are failing");
-      await sees(page, "payments still answers with two of three instances.");
-      await sees(page, "Its node worker-04 has stopped answering");
+      await heading(page, "search-indexer is down");
+      await sees(page, "payments has two of three instances healthy.");
+      await sees(page, "Its node worker-04 has failed");
       await sees(page.locator(".lanes"), "Yuki: new disks");
       await sees(page.locator(".todo li").first(), /since \d\d:\d\d/);
-      await sees(page.getByRole("status"), "Now failing");
-      assert.equal(await page.title(), "(2) Overview · Proconsul");
+      await sees(page.getByRole("status"), "Health changed");
+      assert.equal(await page.title(), "(1 down, 1 degraded) Overview · Proconsul");
       await button(page, "Copy summary").click();
       await sees(page, "Copied");
-      assert.match(await clipboard(page), /- payments, 1 of 3 instances, Critical since \d\d:\d\d: GET \/health: 503/);
+      assert.match(await clipboard(page), /- payments, Degraded since \d\d:\d\d, 2 of 3 instances healthy: GET \/health: 503/);
     }));
 
   const readings = {
-    overview: { en: "its only instance|is down", zh: "两个服务出现故障" },
-    services: { en: "Critical since", zh: "故障 .* 起" },
-    nodes: { en: "Lost since", zh: "失联 .* 起" },
+    overview: { en: "its only instance|is down", zh: "search-indexer 不可用" },
+    services: { en: "Degraded since", zh: "降级 .* 起" },
+    nodes: { en: "Failed since", zh: "失联 .* 起" },
     "nodes/api-03": { en: "One of its five services, payments, has been failing since", zh: "其 5 个服务中的 payments" },
     "services/payments": { en: "failed \\d+ times in a row", zh: "连续失败 \\d+ 次" },
   };
@@ -69,9 +69,9 @@ describe("a night with the web UI", needsChromium, () => {
   it("the search takes words, tokens and expressions, and lives in the address", () =>
     visit(site.url("services?q=tag:pci&sort=-name"), {}, async (page) => {
       await lists(page, "payments", "ledger", "billing");
-      await button(page, "Critical 1").click();
+      await button(page, "Degraded 1").click();
       await lists(page, "payments");
-      assert.equal(page.url(), site.url("services?q=tag:pci&sort=-name&state=critical"));
+      assert.equal(page.url(), site.url("services?q=tag:pci&sort=-name&state=degraded"));
       await button(page, "All 3").click();
       const field = page.getByLabel("Search services");
       await field.fill("paymets");
@@ -100,7 +100,7 @@ describe("a night with the web UI", needsChromium, () => {
       }
       await page.goto(site.url("services/payments/instances/api-01/payments/health-checks"));
       await page.getByRole("link", { name: "Open the node api-01" }).click();
-      await sees(page, "The machine has no agent.");
+      await sees(page, "The node is external: it has no agent.");
     }));
 
   it("the keyboard alone finds an instance, and its agent puts it into maintenance", () =>
@@ -147,7 +147,7 @@ describe("a night with the web UI", needsChromium, () => {
           .evaluate((pulse) => getComputedStyle(pulse, "::after").content);
       assert.equal(await shown(), "none");
       await page.locator(".pulse[tabindex='0']").first().focus();
-      assert.match(await shown(), /Critical \d\d:\d\d–\d\d:\d\d/);
+      assert.match(await shown(), /Degraded \d\d:\d\d–\d\d:\d\d/);
     }));
 
   it("several services are removed at once, and brought back as they were", () =>
@@ -201,19 +201,19 @@ describe("a night with the web UI", needsChromium, () => {
     const leader = await group.leader();
     const [own, other] = [group.others(leader)[0]!, group.others(leader)[1]!];
     await visit(site.url("nodes?q=consul", own.agent), {}, async (page) => {
-      const leading = page.locator("tr", { hasText: "leader" });
+      const leading = page.locator("tr", { hasText: "Leader" });
       await sees(leading, leader.name);
       await group.kill(leader);
       await sees(leading, new RegExp(`${own.name}|${other.name}`));
       await group.kill(other);
-      await sees(page, /The cluster has no leader. Reading works, writing waits. \d of 3 servers answers?; 2 are needed./);
+      await sees(page, /The cluster has no leader. Writes fail.* \d of 3 voters \w+ alive; the quorum is 2./);
       await page.goto(site.url("services", own.agent));
       await sees(page, "cart2");
       await group.kill(own);
       await sees(page, /The agent has not answered since \d\d:\d\d:\d\d/);
       assert.ok(await button(page, "Register").isDisabled());
       await press(page, "g o");
-      await sees(page, "Every service");
+      await sees(page, "All services");
       await accessible(page);
       await Promise.all([own, other].map((server) => group.restart(server)));
       await site.put("/v1/catalog/register", { Node: "dawn", Address: "10.0.0.1", Service: { Service: "breakfast" } });

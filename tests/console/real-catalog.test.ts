@@ -26,12 +26,17 @@ describe("the catalog of a real Consul", "missing" in peer ? { skip: peer.missin
       await sees(page, "Waiting for the first service");
       for (const { agent } of site.group.running.slice(0, 2))
         await site.put("/v1/agent/service/register", { Name: "web", Check: { TTL: "1h" } }, agent);
-      await heading(page, "One service is failing");
-      await sees(page, "2 of 2 instances");
+      await sees(page, "web is registered");
+      await button(page, "Show the overview").click();
+      await heading(page, "web is starting");
+      for (const { agent } of site.group.running.slice(0, 2))
+        for (const verb of ["pass", "fail"]) await site.put(`/v1/agent/check/${verb}/service:web?note=${verb}`, "", agent);
+      await heading(page, "web is down");
+      await sees(page, "0 of 2 instances healthy");
       await sees(page, "or longer");
-      assert.equal(await page.getByText("Last 24 hours").count(), 0);
+      assert.equal(await page.getByText("Timeline").count(), 0);
 
-      await page.locator(".todo a").click();
+      await page.locator(".todo a", { hasText: "web" }).click();
       await heading(page, "web");
       assert.deepEqual(await page.getByRole("tab").allTextContents(), ["Instances 2", "Metadata", "JSON"]);
       await button(page, "Maintenance").click();
@@ -42,7 +47,7 @@ describe("the catalog of a real Consul", "missing" in peer ? { skip: peer.missin
 
       await press(page, "g n");
       await lists(page, "consul-2", "consul-1", "consul-3");
-      await sees(page.locator("tbody"), "leader");
+      await sees(page.locator("tbody"), "Leader");
       await page.getByLabel("Search nodes").fill('Node == "consul-1"');
       await lists(page, "consul-1");
       await press(page, "Enter Enter");

@@ -89,7 +89,7 @@ describe("the web UI among traps", needsChromium, () => {
     visit(site.url("cluster"), {}, async (page) => {
       await sees(page, "The cluster is healthy");
       await page.route(/autopilot\/health/, (route) => route.fulfill({ status: 500, body: "rpc error" }));
-      await heading(page, "The cluster has a leader");
+      await heading(page, "The health of the cluster is unknown");
     }));
 
   it("overwrites no newer registration with an undo", () => undoKeepsNewer(site, site.url("nodes")));

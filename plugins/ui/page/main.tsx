@@ -7,6 +7,7 @@
  *   parts/                         buttons, dialogs, tables
  *   base/                          address, HTTP API, live queries, words, settings, keyboard
  *   style/                         the design system
+ *   ../rules/                      the health of services and servers, without a browser
  *
  * Text from the cluster is never markup, and no request leaves the page's origin.
  */

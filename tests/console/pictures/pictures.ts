@@ -1,12 +1,13 @@
 /** The program behind scripts/pictures, which describes its arguments. */
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { setTimeout } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { root } from "../../support/program.ts";
 import { newProfile, type Visitor, visit } from "../support/browser.ts";
 import { fillKeys, fillLocks } from "../support/shop-keys.ts";
-import { loseWorker, openShop, spoil } from "../support/shop.ts";
+import { loseWorker, makeHistory, openShop, spoil } from "../support/shop.ts";
 import { Site } from "../support/site.ts";
 import { type Scene, scenes } from "./scenes.ts";
 
@@ -80,7 +81,10 @@ try {
   const shop = await openShop(site);
   await Promise.all([fillKeys(site), fillLocks(site, "api-03")]);
   await takeAll(site, "calm");
+  if (options.readme) await makeHistory(site, shop);
   await Promise.all([spoil(site, shop), loseWorker(site, shop)]);
+  // The failures need some age to be more than a line at the end of the timeline.
+  if (options.readme) await setTimeout(8000);
   await takeAll(site, "troubled");
 } finally {
   await site.stop();

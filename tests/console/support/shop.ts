@@ -5,6 +5,7 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { setTimeout } from "node:timers/promises";
 import { until } from "../../support/group.ts";
 import type { RunningAgent } from "../../support/program.ts";
 import type { Site } from "./site.ts";
@@ -95,6 +96,30 @@ export async function spoil(site: Site, shop: Shop): Promise<void> {
     }),
   ]);
   await failing(site, "api-03");
+}
+
+/**
+ * Plays half a minute of ordinary life for the pictures: a deploy, a flapping check, a short outage
+ * and a new leader. The pauses give the bars of the timeline their width.
+ */
+export async function makeHistory(site: Site, shop: Shop): Promise<void> {
+  const report = async (service: string, Status: string, seconds: number) => {
+    const [{ Node }] = (await site.agent.json(`/v1/health/checks/${service}`)) as [{ Node: string }];
+    await site.transact([check(Node, service, { Status, Output: Status === "passing" ? "200 OK" : "i/o timeout" })]);
+    await setTimeout(1000 * seconds);
+  };
+  await site.put(
+    "/v1/agent/service/register",
+    { Name: "orders", Tags: ["v7", "primary"], Port: 8103, Check: { TTL: "1h" } },
+    shop.api,
+  );
+  for (const status of ["critical", "passing", "critical", "passing"]) await report("kafka", status, 2);
+  await site.put("/v1/agent/check/pass/service:orders", "", shop.api);
+  await report("grafana", "critical", 7);
+  await report("grafana", "passing", 1);
+  await site.agent.request("POST", "/v1/operator/raft/transfer-leader");
+  await report("kafka", "critical", 3);
+  await report("kafka", "passing", 2);
 }
 
 /** Kills worker-04. Resolves when gossip has noticed, which takes several seconds. */

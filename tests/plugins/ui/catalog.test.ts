@@ -26,8 +26,11 @@ describe("the web UI's catalog", () => {
     ]),
   );
 
-  it("rates a service by its worst instance, and lets maintenance hide a failure", () => {
-    assert.equal(catalog.services.map(({ name, health }) => `${name} ${health}`).join(), "cart crit,web crit,db maint,auth ok");
+  it("tells down from degraded, and lets maintenance hide a failure", () => {
+    assert.equal(
+      catalog.services.map(({ name, health }) => `${name} ${health}`).join(),
+      "cart down,web degraded,db maint,auth ok",
+    );
   });
 
   it("sorts rightly after names have come or gone", () => {
@@ -55,10 +58,21 @@ describe("the web UI's catalog", () => {
     );
   });
 
+  it("puts a service first that several failed nodes took down together", () => {
+    const failed = ["a", "b"].map((name) => node(name, ["web", name], check("serfHealth", "critical")));
+    const troubles = troublesOf(finish(buildCatalog([...failed, node("c", ["a", "b"], check("x", "warning"))])));
+    assert.deepEqual(
+      troubles.map(({ key, health }) => `${key} ${health}`),
+      ["service web down", "node a crit", "node b crit", "node c warn"],
+    );
+  });
+
   const searches = {
     "WEB api": "web",
     "node:api-* state:passing": "auth",
     "node:api": "",
+    "state:down": "cart",
+    "state:critical": "cart,web",
     "tag:*a*t*1": "cart,auth",
     "node:db-*-1": "",
     "(": "",

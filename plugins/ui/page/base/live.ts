@@ -56,6 +56,13 @@ export function refresh(): void {
   refreshes.value++;
 }
 
+/** Reads the answers of a path again even if they are unchanged, because their meaning has aged. */
+export function reread(path: string): void {
+  for (const question of questions.values() as Iterable<Question<unknown>>)
+    if (question.path === path) question.index = undefined;
+  refresh();
+}
+
 /** Asks nothing while `path` is undefined. */
 export function useLive<Data>(path: string | undefined, options: LiveOptions<Data> = {}): Live<Data> {
   const { query = {}, every, accept, read } = options;

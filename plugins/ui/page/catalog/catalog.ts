@@ -4,24 +4,51 @@
  *
  *   model.ts                     the answer as linked records
  *   spans.ts  past.ts            since when, and the last 24 hours
- *   members.ts                   roles, versions and round trips
+ *   members.ts                   the servers, roles, versions and round trips
+ *   servers.ts                   the health of the servers in words
  *   owner.ts  repairs.tsx        maintenance, removal, running a check
  *   search.ts  listing.tsx       the lists of services and of nodes
  *   detail.tsx                   the frame of one service or node
  *   health.tsx  instances.tsx    marks, pulses, and a table of instances
  */
+import { awaitsResult, startingTimeMax } from "../../rules/health.ts";
 import { parseList } from "../base/json-list.ts";
-import { type Live, useLive } from "../base/live.ts";
+import { type Live, reread, useLive } from "../base/live.ts";
 import { href } from "../base/router.ts";
+import { day } from "../base/time.ts";
 import { betweenFrames } from "../base/turns.ts";
-import { buildCatalog, type Catalog, type NodeRecord, type Subject } from "./model.ts";
+import { buildCatalog, type Catalog, keyOn, type NodeRecord, type Subject } from "./model.ts";
+
+const path = "internal/ui/nodes";
+
+/** The times at which the page first saw the checks that have no result yet. */
+let firstSeen = new Map<string, number>();
+let expiry: ReturnType<typeof setTimeout> | undefined;
+
+/** A check stops being "starting" without any change of the catalog, so a timer reads it again. */
+function timeStartingChecks(records: readonly NodeRecord[]): void {
+  const [known, time] = [firstSeen, Date.now()];
+  let soonest = Infinity;
+  firstSeen = new Map();
+  for (const { Checks } of records)
+    for (const check of Checks?.filter(awaitsResult) ?? []) {
+      const key = keyOn(check.Node, `${check.CreateIndex} ${check.CheckID}`);
+      firstSeen.set(key, known.get(key) ?? time);
+      check.waited = time - firstSeen.get(key)!;
+      const left = startingTimeMax(check) - check.waited;
+      if (left > 0) soonest = Math.min(soonest, left, day);
+    }
+  clearTimeout(expiry);
+  if (soonest < Infinity) expiry = setTimeout(() => reread(path), soonest);
+}
 
 async function read(response: Response, before: Catalog | undefined): Promise<Catalog> {
   const records = await betweenFrames(parseList<NodeRecord>(new Uint8Array(await response.arrayBuffer())));
+  timeStartingChecks(records);
   return betweenFrames(buildCatalog(records, before));
 }
 
-export const useCatalog = (): Live<Catalog> => useLive("internal/ui/nodes", { read });
+export const useCatalog = (): Live<Catalog> => useLive(path, { read });
 
 export function hrefOf(subject: Subject): string {
   if (subject.kind === "instance") return href(["services", subject.name, subject.node.name, subject.record.ID]);

@@ -4,9 +4,9 @@ import { day, timeText } from "../base/time.ts";
 import { visible } from "../base/words.ts";
 import { type Health, healthWords, Icon, Mark, Time } from "../parts/parts.ts";
 import { hrefOf } from "./catalog.ts";
-import { causesOf, countOf, type Instance, isTroubled, type Service, type Subject, worst } from "./model.ts";
+import { healthyOf, type Instance, isTroubled, type Service, type Subject, worst } from "./model.ts";
 import { type Past, useSince } from "./past.ts";
-import { joined, type Span } from "./spans.ts";
+import { joined, type Period } from "./spans.ts";
 import { t } from "./words.ts";
 
 const pipsMax = 12;
@@ -35,7 +35,7 @@ export const Since = ({ at }: { at: number | undefined }) =>
 
 /** "Critical since 02:14". */
 export function State({ subject }: { subject: Subject }) {
-  const since = useSince()(causesOf(subject));
+  const since = useSince()(subject);
   const lost = subject.kind === "node" && subject.agent === "lost";
   return (
     <>
@@ -70,11 +70,12 @@ export function Tags({ tags }: { tags: readonly string[] }) {
   );
 }
 
-export function Pips({ service: { instances, health } }: { service: Service }) {
-  const share = (state: Health) => t.share(countOf(instances, state), instances.length, healthWords[state]);
-  if (instances.length > pipsMax) return <span class="small dim cut">{share(health)}</span>;
+export function Pips({ service }: { service: Service }) {
+  const { instances } = service;
+  const share = t.healthy(healthyOf(service), instances.length);
+  if (instances.length > pipsMax) return <span class="small dim cut">{share}</span>;
   return (
-    <span class="pips" role="img" aria-label={share("ok")}>
+    <span class="pips" role="img" aria-label={share}>
       {instances.map(({ health }, at) => (
         <Icon key={at} class="pip" name={`p-${health}`} />
       ))}
@@ -90,24 +91,32 @@ const steps = 48;
 const stepTime = day / steps;
 const stepWidth = 3;
 /** The class of a stroke, and the height of its middle. */
-const strokes = { ok: ["p0", 15], warn: ["p1", 12], crit: ["p2", 8], maint: ["pm", 15], lost: ["pu", 15] } as const;
+const strokes = {
+  ok: ["p0", 15],
+  warn: ["p1", 12],
+  degraded: ["pd", 10],
+  crit: ["p2", 8],
+  down: ["p2", 8],
+  starting: ["pm", 15],
+  maint: ["pm", 15],
+  lost: ["pu", 15],
+} as const;
 
-/** The worst state of each half hour. The time before the change history begins is grey. */
+/** The worst state of each half hour. A time that is unknown, or without an instance, is grey. */
 export function Pulse({ subject, past }: { subject: Service | Instance; past: Past }) {
-  const spans = past.of(subject);
+  const periods = past.of(subject);
   // Most days are quiet, and stay the same picture through any change of the catalog.
-  return useMemo(() => <Strokes spans={spans} past={past} />, [spans.length > 0 && spans, past.start, past.knownFrom]);
+  return useMemo(() => <Strokes periods={periods} past={past} />, [JSON.stringify(periods), past.start]);
 }
 
-function Strokes({ spans, past }: { spans: readonly Span[]; past: Pick<Past, "start" | "knownFrom"> }) {
+function Strokes({ periods, past }: { periods: readonly Period[]; past: Pick<Past, "start"> }) {
   const timeAt = (step: number) => past.start + step * stepTime;
   const runs: Run[] = [];
   for (let step = 0; step < steps; step++) {
     // The last step is open, because the servers' clocks may be ahead of the browser's.
     const end = step === steps - 1 ? Infinity : timeAt(step + 1);
-    let health: Health = "ok";
-    for (const span of spans) if (span.from < end && span.to > timeAt(step)) health = worst([health, span.health]);
-    if (end <= past.knownFrom) health = "lost";
+    const states = periods.filter(({ from, to }) => from < end && to > timeAt(step)).map(({ health }) => health);
+    const health = states.length === 0 ? "lost" : worst(states);
     const last = runs.at(-1);
     if (last?.health === health) last.to++;
     else runs.push({ health, from: step, to: step + 1 });
@@ -119,7 +128,7 @@ function Strokes({ spans, past }: { spans: readonly Span[]; past: Pick<Past, "st
     .slice(-namedRunsMax)
     .map(nameOf)
     .join(", ");
-  const outages = t.outages(joined(spans.filter(isTroubled)).length);
+  const outages = t.outages(joined(periods.filter(isTroubled)).length);
   // A quiet day has no time to name, so the Tab key passes it.
   return (
     <div class="timed" data-times={times}>

@@ -11,7 +11,7 @@ import { Button, Choice, type Column, CommandButton, Empty, Loading, Mark, Searc
 import { CatalogForbidden, lastListed, Suggestion } from "./detail.tsx";
 import { compareNames, countOf, type Node, type Service, severity } from "./model.ts";
 import { commandsOf, maintenance, namesOf, removal } from "./repairs.tsx";
-import { isExpression, leadingTokens, matcher, stateNames } from "./search.ts";
+import { isExpression, leadingTokens, matcher, stateNames, statesOf } from "./search.ts";
 import { t } from "./words.ts";
 
 type Listed = Node | Service;
@@ -26,6 +26,11 @@ interface ListingProps<Row extends Listed> {
   /** Stands at the right of the heading. */
   readonly children: ComponentChildren;
 }
+
+const filters = {
+  service: ["down", "degraded", "warn", "starting", "maint", "ok"],
+  node: ["crit", "warn", "starting", "maint", "ok"],
+} as const;
 
 const orders = new Map<string, (a: Listed, b: Listed) => number>([
   ["name", (a, b) => compareNames(a.name, b.name)],
@@ -49,12 +54,12 @@ export function Listing<Row extends Listed>({ kind, all, search, columns, cells,
     [all, text, filter.data],
   );
   const rows = useMemo(() => {
-    const kept = state === "" ? [...found] : found.filter(({ health }) => stateNames[health] === state);
+    const kept = state === "" ? [...found] : found.filter((row) => statesOf(row).includes(state));
     const order = orders.get(sort.replace(/^-/, ""));
     return order ? kept.sort(sort.startsWith("-") ? (a, b) => order(b, a) : order) : kept;
   }, [found, state, sort]);
   lastListed[kind] = rows;
-  const states = (["crit", "warn", "maint", "ok"] as const).map(
+  const states = filters[kind].map(
     (health) => [stateNames[health], [<Mark key={health} health={health} spoken />, figure(countOf(found, health))]] as const,
   );
   const nothing = () => {

@@ -1,9 +1,18 @@
 /** The facts about nodes that gossip and Raft know. */
 import { useMemo } from "preact/hooks";
 import { distance } from "../../../../core/catalog/apply/coordinates.ts";
-import { parseDuration } from "../../../../core/go/duration.ts";
+import {
+  type Autopilot,
+  type ClusterHealth,
+  clusterHealth,
+  failedMembers,
+  type Member,
+  type Peer,
+  peersOf,
+} from "../../rules/cluster.ts";
+import { millisOf } from "../../rules/health.ts";
 import { contact, self, versionText } from "../base/agent.ts";
-import { useLive } from "../base/live.ts";
+import { type Live, useLive } from "../base/live.ts";
 import { atHome } from "../base/router.ts";
 import { hour } from "../base/time.ts";
 import { type Catalog, endpointOf, type Node } from "./model.ts";
@@ -12,7 +21,7 @@ const membersInterval = 4000;
 const coordinatesInterval = 10_000;
 
 /** Servers register the service "consul" with the address of their Raft port. */
-export const serversOf = (catalog: Catalog) => catalog.services.find(({ name }) => name === "consul")?.instances ?? [];
+const serversOf = (catalog: Catalog) => catalog.services.find(({ name }) => name === "consul")?.instances ?? [];
 
 export function useLeader(catalog: Catalog): Node | undefined {
   const address = useLive<string>("status/leader").data;
@@ -23,14 +32,6 @@ export function roleOf(node: Node, leader?: Node): "leader" | "server" | "client
   if (node === leader) return "leader";
   return node.agent === "none" ? "external" : node.isServer ? "server" : "client";
 }
-
-interface Member {
-  readonly Name: string;
-  readonly Status: number;
-  readonly Tags: { readonly role?: string; readonly dc?: string; readonly build?: string; readonly proconsul?: string };
-}
-
-export const memberStatus = { alive: 1, failed: 4 };
 
 /** An agent knows the LAN pool of its own datacenter only. */
 export function useMembers(pool: "lan" | "wan" = "lan"): readonly Member[] | undefined {
@@ -54,12 +55,6 @@ export function useMemberVersions(): (name: string) => string | undefined {
 export function useVersions(): (node: Node | undefined) => string | undefined {
   const versionOf = useMemberVersions();
   return (node) => node && (versionOf(node.name) ?? node.record.Meta?.["consul-version"]);
-}
-
-/** Reads one of Go's durations. Anything else is 0. */
-export function millisOf(duration = ""): number {
-  const parsed = parseDuration(duration);
-  return parsed.kind === "duration" ? parsed.millis : 0;
 }
 
 /** The milliseconds after which gossip forgets a lost member. */
@@ -94,30 +89,41 @@ export function useRoundTrips(from: string | undefined): (to: Node) => number {
 /** The place of a round trip on a logarithmic scale: 0 for 0.1 ms, 1 for a second. */
 export const onScale = (millis: number): number => Math.min(1, Math.max(0, (Math.log10(millis) + 1) / 4));
 
-/** Autopilot's view of one server. */
-export interface Report {
-  readonly ID: string;
-  readonly Healthy: boolean;
-  readonly SerfStatus: string;
-  readonly Version: string;
-  readonly LastContact: string;
-  readonly LastTerm: number;
-  readonly LastIndex: number;
-  readonly StableSince: string;
-}
-
-interface Verdict {
-  readonly Healthy: boolean;
-  readonly FailureTolerance: number;
-  readonly Servers: readonly Report[] | null;
-}
-
 /** Autopilot answers with this status, and the usual body, if a server is not healthy. */
 const unhealthy = 429;
 
-/** Only a leader gives a verdict. Undefined after a failed read, since an old "healthy" may lie. */
-export function useAutopilot(): Verdict | undefined {
-  const path = contact.value.kind === "live" ? "operator/autopilot/health" : undefined;
-  const { data, error } = useLive<Verdict>(path, { accept: [unhealthy], query: { stale: false } });
-  return error ? undefined : (data ?? undefined);
+/** `raft` tells why the servers' details are missing, if they are. */
+export function useCluster(): ClusterHealth & { readonly raft: Live<unknown> } {
+  const { kind } = contact.value;
+  const raft = useLive<{ Servers: Peer[] | null }>("operator/raft/configuration");
+  const isDenied = raft.error?.status === 403;
+  const addresses = useLive<string[]>(isDenied ? "status/peers" : undefined).data;
+  const leader = useLive<string>(isDenied ? "status/leader" : undefined).data;
+  const autopilot = useLive<Autopilot>(kind === "live" && !isDenied ? "operator/autopilot/health" : undefined, {
+    accept: [unhealthy],
+    query: { stale: false },
+  });
+  const members = useMembers();
+  let peers = raft.data
+    ? (raft.data.Servers ?? [])
+    : addresses && typeof leader === "string"
+      ? peersOf(addresses, leader, members)
+      : undefined;
+  if (kind === "leaderless") peers = peers?.map((peer) => ({ ...peer, Leader: false })) ?? [];
+  // An answer stays after a failed read, and an old "healthy" may be false.
+  const health = clusterHealth({ peers, members, autopilot: (!autopilot.error && autopilot.data) || undefined });
+  const isOld = kind === "lost" || kind === "unreachable";
+  return { ...health, ...(isOld && { state: "unknown", tolerance: undefined }), raft };
+}
+
+/** The catalog cannot change without a leader, so the failed nodes are then taken from gossip. */
+export function useNodes(catalog: Catalog | null | undefined): readonly Node[] {
+  const members = useMembers();
+  const gossip = contact.value.kind === "leaderless" && members;
+  return useMemo(() => {
+    const nodes = catalog?.nodes ?? [];
+    if (!gossip) return nodes;
+    const names = new Set(failedMembers(gossip));
+    return nodes.map((node): Node => (names.has(node.name) ? { ...node, agent: "lost", health: "crit" } : node));
+  }, [catalog, gossip]);
 }

@@ -1,17 +1,16 @@
 /** The answer of /v1/internal/ui/nodes, as records with their health. Lists are worst first. */
 import { rowsBetweenPauses, type Steps, sorted } from "../../../../core/types/steps.ts";
+import { type CheckState, checkState, type CheckStatus, instanceState, serviceState } from "../../rules/health.ts";
 import type { Health } from "../parts/parts.ts";
 
-export interface Check {
+export interface Check extends CheckStatus {
   readonly Node: string;
-  readonly CheckID: string;
   readonly Name: string;
-  readonly Status: string;
   readonly Notes: string;
-  readonly Output: string;
   readonly ServiceID: string;
   readonly ServiceName: string;
-  readonly Type?: string;
+  /** Added by the page: the milliseconds for which it has seen the check without a result. */
+  waited?: number;
 }
 
 export type Meta = Readonly<Record<string, string>> | null;
@@ -95,15 +94,21 @@ export interface Catalog {
 }
 
 export const gossipCheck = "serfHealth";
-export const severity: Readonly<Record<Health, number>> = { crit: 4, warn: 3, lost: 2, maint: 1, ok: 0 };
+export const severity: Readonly<Record<Health, number>> = {
+  down: 7,
+  crit: 6,
+  degraded: 5,
+  warn: 4,
+  lost: 3,
+  starting: 2,
+  maint: 1,
+  ok: 0,
+};
 
-export function healthOf({ CheckID, Status }: Check): Health {
-  if (CheckID === "_node_maintenance" || CheckID.startsWith("_service_maintenance:")) return "maint";
-  return Status === "passing" ? "ok" : Status === "warning" ? "warn" : "crit";
-}
+export const healthOf = (check: Check): CheckState => checkState(check, check.waited);
 
 export const worst = (all: readonly Health[]): Health => all.reduce((a, b) => (severity[b] > severity[a] ? b : a), "ok");
-export const isTroubled = ({ health }: { health: Health }): boolean => health === "crit" || health === "warn";
+export const isTroubled = ({ health }: { health: Health }): boolean => severity[health] >= severity.warn;
 /** DNS hands out instances that warn, too. */
 export const answers = ({ ownHealth }: Instance): boolean => ownHealth === "ok" || ownHealth === "warn";
 
@@ -113,15 +118,20 @@ const tallies = new WeakMap<readonly Rated[], Record<Health, number>>();
 export function countOf(all: readonly Rated[], health: Health): number {
   let tally = tallies.get(all);
   if (tally === undefined) {
-    tally = { crit: 0, warn: 0, lost: 0, maint: 0, ok: 0 };
+    tally = { down: 0, crit: 0, degraded: 0, warn: 0, lost: 0, starting: 0, maint: 0, ok: 0 };
     for (const one of all) tally[one.health]++;
     tallies.set(all, tally);
   }
   return tally[health];
 }
 
+export const healthyOf = ({ instances }: Service): number => countOf(instances, "ok") + countOf(instances, "warn");
+
+/** The state of the checks and instances that give a subject this health. */
+export const causeOf = (health: Health): Health => (health === "down" || health === "degraded" ? "crit" : health);
+
 /** The checks that give a subject its health. */
-export const causesOf = ({ checks, health }: Rated): Check[] => checks.filter((check) => healthOf(check) === health);
+export const causesOf = ({ checks, health }: Rated): Check[] => checks.filter((check) => healthOf(check) === causeOf(health));
 export const keyOn = (node: string, id: string): string => `${node}\0${id}`;
 
 export function endpointOf({ address, record: { Port } }: Instance): string {
@@ -153,11 +163,7 @@ export function grouped<Item>(
   return groups;
 }
 
-/** Maintenance hides failures, because somebody is already at work on them. */
-export function rate(checks: readonly Check[]): Health {
-  const all = checks.map(healthOf);
-  return all.includes("maint") ? "maint" : worst(all);
-}
+export const rate = (checks: readonly Check[]): Health => instanceState(checks.map(healthOf));
 
 /** Comparing names costs more than all else, so the known places serve until a new name appears. */
 function* placesOf(records: readonly NodeRecord[], known: Catalog["places"] = new Map()): Steps<Catalog["places"]> {
@@ -204,7 +210,8 @@ function buildService(name: string, instances: Instance[]): Service {
     for (const tag of instance.record.Tags ?? []) tags.add(tag);
   }
   instances.sort(worstFirst);
-  return { kind: "service", name, health: instances[0]!.health, checks, tags: [...tags], instances };
+  const health = serviceState((state) => instances.reduce((sum, one) => sum + Number(one.health === state), 0));
+  return { kind: "service", name, health, checks, tags: [...tags], instances };
 }
 
 function buildNode(record: NodeRecord, order: Order): Node {
@@ -268,8 +275,12 @@ function foldSidecars(instances: Instance[]): void {
 function withSidecar(instance: Instance, sidecar: Instance): Instance {
   return {
     ...instance,
-    // The maintenance of a sidecar must not hide a failure of the service.
-    health: instance.ownHealth === "maint" ? "maint" : worst([instance.health, sidecar.health]),
+    // The maintenance of a sidecar must not hide a failure of the service. A sidecar's alias check
+    // fails for as long as the service is starting.
+    health:
+      instance.ownHealth === "maint" || instance.ownHealth === "starting"
+        ? instance.ownHealth
+        : worst([instance.health, sidecar.health]),
     checks: [...instance.checks, ...sidecar.checks.filter(({ ServiceID }) => ServiceID !== "")],
     sidecars: [...instance.sidecars, sidecar],
   };

@@ -2,7 +2,7 @@
  * Requests that repair. They go to the agent that owns a node, since it would undo a change of the
  * catalog. A node without an agent is changed in the catalog.
  */
-import { features, self } from "../base/agent.ts";
+import { contact, features, self } from "../base/agent.ts";
 import { call, leadsAstray, request } from "../base/api.ts";
 import { atHome, datacenter } from "../base/router.ts";
 import type { Check, Instance, Node } from "./model.ts";
@@ -29,6 +29,8 @@ export function canMaintain(target: Target): boolean {
 
 /** A live agent registers its node again, and only its own datacenter can forget a lost one. */
 export function canRemove(target: Target): boolean {
+  // Without a leader, gossip would forget a server that the quorum still needs.
+  if (target.kind === "node" && contact.value.kind === "leaderless") return false;
   if (target.kind === "node") return target.agent === "none" || (target.agent === "lost" && atHome.value);
   return canMaintain(target) || (isOwned(target) && target.node.agent === "lost");
 }

@@ -4,8 +4,8 @@ import { useMemo } from "preact/hooks";
 import { features } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";
 import { day, minute, now } from "../base/time.ts";
-import { type Catalog, type Check, grouped, keyOn, type Subject } from "./model.ts";
-import { type Change, type Span, spansOf } from "./spans.ts";
+import { type Catalog, type Check, causesOf, grouped, isTroubled, keyOn, type Subject } from "./model.ts";
+import { type Change, type Period, periodsOf, type Registration, registrationsOf, type Span, spansOf } from "./spans.ts";
 
 export const changesMax = 10_000;
 
@@ -38,44 +38,75 @@ async function readSince(response: Response) {
   return new Map(rows.filter((row) => row.Status !== "passing").map((row) => [keyOn(row.Node, row.CheckID), row]));
 }
 
-/** Returns a function that tells when the first of some checks stopped passing. */
-export function useSince(): (checks: readonly Check[]) => number | undefined {
+/** Returns a function that tells when a subject took its state, or the first of some checks did. */
+export function useSince(): (of: Subject | readonly Check[]) => number | undefined {
   const { data } = useLive(features.value.since ? "health/since" : undefined, { read: readSince });
-  return (checks) => {
-    const times = checks.flatMap(({ Node, CheckID, Status }) => {
+  const first = (checks: readonly Check[]) =>
+    checks.reduce((least, { Node, CheckID, Status }) => {
       const row = data?.get(keyOn(Node, CheckID));
-      return row?.Since && row.Status === Status ? [Date.parse(row.Since)] : [];
-    });
-    return times.length === 0 ? undefined : times.reduce((a, b) => Math.min(a, b));
+      return row?.Since && row.Status === Status ? Math.min(least, Date.parse(row.Since)) : least;
+    }, Infinity);
+  return (of) => {
+    let time: number;
+    if (!("kind" in of)) time = first(of);
+    // A service went down with its last instance.
+    else if (of.kind === "service" && of.health === "down")
+      time = of.instances.reduce((last, one) => Math.max(last, isTroubled(one) ? first(causesOf(one)) : 0), 0);
+    else time = first(causesOf(of));
+    return time < Infinity ? time : undefined;
   };
 }
 
 /** The last 24 hours. */
 export interface Past extends Memory {
   readonly start: number;
+  /** The spans of a sidecar are listed under its service. */
   readonly spans: readonly Span[];
-  of(subject: Exclude<Subject, { kind: "node" }>): readonly Span[];
+  /** Takes a subject, or the kind and name of one that is gone. */
+  of(subject: Subject | { readonly kind: "node" | "service"; readonly name: string }): readonly Period[];
 }
 
 const dayStart = computed(() => Math.ceil(now.value / minute) * minute - day);
 
 export function usePast(catalog: Catalog): Past | undefined {
-  const memory = useChanges("check,leader");
+  const memory = useChanges("node,service,check,leader");
   const start = dayStart.value;
-  return useMemo(() => {
-    if (memory === undefined) return undefined;
-    const present = catalog.nodes.flatMap((node) => node.checks);
-    const spans = spansOf(memory.changes, present, memory.knownFrom).filter(({ to }) => to > start);
-    const byService = grouped(spans, ({ check }) => check.ServiceName);
-    const byInstance = grouped(spans, ({ check }) => keyOn(check.Node, check.ServiceID));
-    const ofMachine = (node: string) => byInstance.get(keyOn(node, "")) ?? [];
-    const of: Past["of"] = (subject) =>
-      subject.kind === "instance"
-        ? [...(byInstance.get(subject.key) ?? []), ...ofMachine(subject.node.name)]
-        : [
-            ...(byService.get(subject.name) ?? []),
-            ...[...new Set(subject.instances.map(({ node }) => node.name))].flatMap(ofMachine),
-          ];
-    return { ...memory, start, spans, of };
-  }, [memory, catalog, start]);
+  return useMemo(() => memory && pastOf(memory, catalog, start), [memory, catalog, start]);
+}
+
+function pastOf(memory: Memory, catalog: Catalog, start: number): Past {
+  const present = catalog.nodes.flatMap((node) => node.checks);
+  const served = new Map<string, Pick<Check, "ServiceID" | "ServiceName">>();
+  for (const { name, record, sidecars } of catalog.instances)
+    for (const { key } of sidecars) served.set(key, { ServiceID: record.ID, ServiceName: name });
+  const spans = spansOf(memory.changes, present, memory.knownFrom)
+    .filter(({ to }) => to > start)
+    .map((span) => {
+      const instance = served.get(keyOn(span.check.Node, span.check.ServiceID));
+      return instance ? { ...span, check: { ...span.check, ...instance } } : span;
+    });
+  const spansOn = grouped(spans, ({ check }) => keyOn(check.Node, check.ServiceID));
+  const byService = grouped(registrationsOf(memory.changes), ({ service }) => service);
+  const of: Past["of"] = (subject) => {
+    const isNode = subject.kind === "node";
+    const service = isNode ? "" : subject.name;
+    const isOwn = ({ node, id }: Registration) =>
+      "key" in subject ? keyOn(node, id) === subject.key : !isNode || node === subject.name;
+    const all = byService.get(service)?.filter(isOwn) ?? [];
+    const open = new Set(all.filter(({ to }) => to === Infinity).map(({ node, id }) => keyOn(node, id)));
+    // Those that no change has registered are older than the history.
+    const add = (node: string, id: string) =>
+      open.has(keyOn(node, id)) || all.push({ node, id, service, from: -Infinity, to: Infinity });
+    if ("health" in subject) {
+      if (subject.kind === "node") add(subject.name, "");
+      else for (const { node, record } of subject.kind === "service" ? subject.instances : [subject]) add(node.name, record.ID);
+    }
+    const lives = all.map(({ node, id, from, to }) => ({
+      from: Math.max(from, memory.knownFrom),
+      to,
+      spans: [...new Set([id, ""])].flatMap((id) => spansOn.get(keyOn(node, id)) ?? []),
+    }));
+    return periodsOf(lives, subject.kind !== "service").filter(({ to }) => to > start);
+  };
+  return { ...memory, start, spans, of };
 }

@@ -1,14 +1,26 @@
 /** The language of the search field: words, tokens such as `tag:pci`, or a filter for the agent. */
-import type { Instance, Subject } from "./model.ts";
+import type { Health } from "../parts/parts.ts";
+import { causeOf, type Instance, type Subject } from "./model.ts";
 
-export const stateNames = { crit: "critical", warn: "warning", maint: "maintenance", lost: "unknown", ok: "passing" };
+export const stateNames = {
+  down: "down",
+  crit: "critical",
+  degraded: "degraded",
+  warn: "warning",
+  starting: "starting",
+  maint: "maintenance",
+  lost: "unknown",
+  ok: "passing",
+};
+/** "critical" also finds the services that are down or degraded. */
+export const statesOf = ({ health }: { health: Health }): string[] => [stateNames[health], stateNames[causeOf(health)]];
 export const leadingTokens = /^(?:(?:state|tag|node|service):\S+ )+/;
 export const isExpression = (text: string): boolean => /[=!]=|\s(?:in|contains|matches|is)\s/.test(text);
 
 const instancesOf = (subject: Subject): readonly Instance[] => (subject.kind === "instance" ? [subject] : subject.instances);
 
 const fields = new Map<string, (subject: Subject) => readonly string[]>([
-  ["state", ({ health }) => [stateNames[health]]],
+  ["state", statesOf],
   ["tag", (subject) => instancesOf(subject).flatMap(({ record }) => record.Tags ?? [])],
   ["node", (subject) => (subject.kind === "node" ? [subject.name] : instancesOf(subject).map(({ node }) => node.name))],
   ["service", (subject) => instancesOf(subject).map(({ name }) => name)],

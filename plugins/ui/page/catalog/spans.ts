@@ -1,4 +1,5 @@
-/** Turns changes of checks into the stretches of time in which something did not pass. */
+/** Turns changes into the health that checks, instances, nodes and services had over time. */
+import { awaitsResult, type CheckState, checkState, instanceState, serviceState, startingTimeMax } from "../../rules/health.ts";
 import type { Health } from "../parts/parts.ts";
 import { type Check, healthOf, keyOn, type ServiceRecord } from "./model.ts";
 
@@ -17,41 +18,131 @@ export type Change = { readonly ID: string; readonly Index: number; readonly Tim
 );
 
 /** Times are milliseconds. `to` is infinite while it lasts. */
-interface Stretch {
+export interface Stretch {
   readonly from: number;
   readonly to: number;
 }
 
+export interface Period extends Stretch {
+  readonly health: Health;
+}
+
+/** A time in which one check did not pass. */
 export interface Span extends Stretch {
   readonly check: Check;
-  readonly health: Health;
+  readonly health: CheckState;
+  /** True if it ended because the check was removed, which says nothing about a recovery. */
+  readonly isRemoved: boolean;
+}
+
+/**
+ * The state that a check had during the `lasted` milliseconds before a change. A new instance may
+ * fail its first runs while it boots. If it passes in time, it was starting all along.
+ */
+export function stateBefore(Before: Check, After: Check | null, lasted: number, wasStarting: boolean): CheckState {
+  const isStart = wasStarting && After !== null && lasted < startingTimeMax(Before);
+  return isStart ? "starting" : checkState(Before, lasted);
 }
 
 /** `present` are today's checks. A state that no change has begun is dated `knownFrom`. */
 export function spansOf(changes: readonly Change[], present: readonly Check[], knownFrom: number): Span[] {
   const spans: Span[] = [];
   const begun = new Map<string, { from: number; check: Check | null }>();
-  const add = (check: Check | null, from: number, to: number) => {
-    if (check !== null && healthOf(check) !== "ok") spans.push({ check, health: healthOf(check), from, to });
+  const add = (check: Check, health: CheckState, from: number, to = Infinity, isRemoved = false) => {
+    if (health !== "ok") spans.push({ check, health, from, to, isRemoved });
   };
   for (const { Kind, Before, After, Time } of changes) {
     if (Kind !== "check" || Before?.Status === After?.Status) continue;
     const { Node, CheckID } = (After ?? Before) as Check;
     const key = keyOn(Node, CheckID);
-    add(Before, begun.get(key)?.from ?? knownFrom, Date.parse(Time));
-    begun.set(key, { from: Date.parse(Time), check: After });
+    const to = Date.parse(Time);
+    const { from = knownFrom, check } = begun.get(key) ?? {};
+    if (Before) add(Before, stateBefore(Before, After, to - from, Boolean(check && awaitsResult(check))), from, to, !After);
+    begun.set(key, { from: to, check: After });
   }
-  for (const { check, from } of begun.values()) add(check, from, Infinity);
-  for (const check of present) if (!begun.has(keyOn(check.Node, check.CheckID))) add(check, knownFrom, Infinity);
+  // A first result that is critical changes only the output, so only the catalog has it.
+  for (const check of present) {
+    if (check.Status === "passing") continue;
+    const key = keyOn(check.Node, check.CheckID);
+    const last = begun.get(key);
+    if (last === undefined) add(check, healthOf(check), knownFrom);
+    else if (last.check?.Status === check.Status) begun.set(key, { ...last, check });
+  }
+  for (const { check, from } of begun.values()) if (check) add(check, healthOf(check), from);
   return spans;
 }
 
-/** Joins stretches that overlap or lie at most `gap` apart. The result is oldest first. */
-export function joined(stretches: readonly Stretch[], gap = 0): Stretch[] {
+/** A time for which an instance was registered. For a node, `id` and `service` are empty. */
+export interface Registration extends Stretch {
+  readonly node: string;
+  readonly id: string;
+  readonly service: string;
+}
+
+/** The registrations that began or ended in these changes. */
+export function registrationsOf(changes: readonly Change[]): Registration[] {
+  const all: Registration[] = [];
+  const open = new Map<string, { to: number }>();
+  for (const { Kind, Before, After, Time } of changes) {
+    if ((Kind !== "service" && Kind !== "node") || (Before && After)) continue;
+    const { Node: node } = (After ?? Before)!;
+    const { ID: id, Service: service } = Kind === "service" ? (After ?? Before)! : { ID: "", Service: "" };
+    const [key, time] = [keyOn(node, id), Date.parse(Time)];
+    const registration = { node, id, service, from: After ? time : -Infinity, to: After ? Infinity : time };
+    const begun = open.get(key);
+    if (begun) begun.to = time;
+    if (After || !begun) all.push(registration);
+    if (After) open.set(key, registration);
+    else open.delete(key);
+  }
+  return all;
+}
+
+/** A registration, with the spans of all checks that bear on it. */
+export interface Life extends Stretch {
+  readonly spans: readonly Span[];
+}
+
+/**
+ * The health of a service over time, from its instances. With `isSingle`, that of one instance or
+ * node. The result is oldest first, and has gaps where nothing was registered.
+ */
+export function periodsOf(lives: readonly Life[], isSingle = false): Period[] {
+  const steps: { time: number; life: Life; state: CheckState; begins: boolean }[] = [];
+  for (const life of lives)
+    for (const { from, to, health: state } of [{ ...life, health: "ok" as const }, ...life.spans]) {
+      const [start, end] = [Math.max(from, life.from), Math.min(to, life.to)];
+      if (start < end) steps.push({ time: start, life, state, begins: true }, { time: end, life, state, begins: false });
+    }
+  steps.sort((a, b) => (a.time < b.time ? -1 : Number(a.time > b.time)));
+  const active = new Map<Life, CheckState[]>();
+  const counts = { crit: 0, warn: 0, starting: 0, maint: 0, ok: 0 };
+  const periods: { from: number; to: number; health: Health }[] = [];
+  for (const [at, { time, life, state, begins }] of steps.entries()) {
+    const states = active.get(life) ?? [];
+    if (states.length > 0) counts[instanceState(states)]--;
+    if (begins) states.push(state);
+    else states.splice(states.indexOf(state), 1);
+    if (states.length > 0) counts[instanceState(states)]++;
+    if (states.length > 0) active.set(life, states);
+    else active.delete(life);
+    const to = steps[at + 1]?.time ?? time;
+    if (to === time || active.size === 0) continue;
+    const found = serviceState((state) => counts[state]);
+    const health = isSingle && found === "down" ? "crit" : found;
+    const last = periods.at(-1);
+    if (last?.health === health && last.to === time) last.to = to;
+    else periods.push({ from: time, to, health });
+  }
+  return periods;
+}
+
+/** Joins stretches that overlap or touch. The result is oldest first. */
+export function joined(stretches: readonly Stretch[]): Stretch[] {
   const all: { from: number; to: number }[] = [];
   for (const { from, to } of stretches.toSorted((a, b) => a.from - b.from)) {
     const last = all.at(-1);
-    if (last !== undefined && from <= last.to + gap) last.to = Math.max(last.to, to);
+    if (last !== undefined && from <= last.to) last.to = Math.max(last.to, to);
     else all.push({ from, to });
   }
   return all;

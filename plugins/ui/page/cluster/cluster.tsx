@@ -1,10 +1,11 @@
 /**
  * The page "Cluster": how many servers may fail, and how the members are.
  *
- *   group.ts  servers.tsx   the servers as Raft and autopilot see them
+ *   servers.tsx             the servers as Raft and autopilot see them
  *   map.tsx  layout.ts      round trips as a map
  *   gossip.tsx              members, datacenters and the gossip key
  */
+import type { ClusterHealth } from "../../rules/cluster.ts";
 import { request } from "../base/api.ts";
 import { useCommands } from "../base/commands.ts";
 import { download } from "../base/download.ts";
@@ -12,12 +13,13 @@ import { atHome, datacenter } from "../base/router.ts";
 import { durationText, hour, now } from "../base/time.ts";
 import { visible } from "../base/words.ts";
 import { useCatalog } from "../catalog/catalog.ts";
+import { useCluster, useNodes } from "../catalog/members.ts";
 import type { Node } from "../catalog/model.ts";
 import { useChanges } from "../catalog/past.ts";
 import { namesOf } from "../catalog/repairs.tsx";
-import { CommandButton, type Health, Mark, Pending } from "../parts/parts.ts";
+import { clusterDetails, clusterHeadline, clusterMarks } from "../catalog/servers.ts";
+import { CommandButton, Mark, Pending } from "../parts/parts.ts";
 import { Datacenters, GossipKey, Members } from "./gossip.tsx";
-import { type Group, useGroup } from "./group.ts";
 import { MapCard } from "./map.tsx";
 import { Recovery, Servers } from "./servers.tsx";
 import { t } from "./words.ts";
@@ -25,24 +27,28 @@ import { t } from "./words.ts";
 const snapshotTimeMax = hour;
 
 export function Page() {
-  const live = useGroup();
-  const group = live.data;
+  const cluster = useCluster();
   const catalog = useCatalog().data;
-  const lost = catalog?.nodes.filter(({ agent }) => agent === "lost") ?? [];
+  const nodes = useNodes(catalog);
+  const lost = nodes.filter(({ agent }) => agent === "lost");
   return (
     <>
-      {group ? (
-        <Lede group={group} lost={lost} />
+      {cluster.servers.length > 0 || cluster.state === "leaderless" ? (
+        <Lede cluster={cluster} lost={lost} />
       ) : (
         <div class="head">
           <h1>{t.cluster}</h1>
         </div>
       )}
       <div class="stack">
-        {group ? <Servers group={group} /> : <Pending live={live} things={t.things} rule={'operator = "read"'} />}
-        {group && !group.leader && <Recovery group={group} />}
+        {cluster.raft.data ? (
+          <Servers cluster={cluster} />
+        ) : (
+          <Pending live={cluster.raft} things={t.things} rule={'operator = "read"'} />
+        )}
+        {cluster.raft.data && cluster.state === "leaderless" && <Recovery cluster={cluster} />}
         <div class="cols two">
-          <div>{catalog && <MapCard catalog={catalog} leader={group?.leader} />}</div>
+          <div>{catalog && <MapCard nodes={nodes} leader={cluster.leader?.Node} />}</div>
           <div class="stack">
             {atHome.value && <Members lost={lost} />}
             <Datacenters />
@@ -54,22 +60,23 @@ export function Page() {
   );
 }
 
-function Lede({ group, lost }: { group: Group; lost: readonly Node[] }) {
-  const { leader } = group;
-  const [health, headline] = verdictOn(group);
-  const election = useChanges("leader")?.changes.at(-1);
+function Lede({ cluster, lost }: { cluster: ClusterHealth; lost: readonly Node[] }) {
+  const leader = cluster.leader?.Node;
+  const clients = lost.filter(({ isServer }) => !isServer);
+  const changes = useChanges("check,leader")?.changes;
+  const election = changes?.findLast(({ Kind }) => Kind === "leader");
   const reign =
     election?.Kind === "leader" && election.After?.Node === leader ? durationText(now.value - Date.parse(election.Time)) : "";
   const snapshot = { label: t.saveSnapshot, icon: "export", run: () => saveSnapshot({ stale: !leader }) };
   useCommands([snapshot]);
   return (
     <div class="lede verdict">
-      <Mark health={health} />
+      <Mark health={clusterMarks[cluster.state]} />
       <div class="grow">
-        <h1>{headline}</h1>
+        <h1>{clusterHeadline(cluster)}</h1>
         <p>
-          {leader && t.leads(visible(leader), reign.replace(" ", "\u00a0"))}
-          {lost.length > 0 && t.areLost(lost.length, namesOf(lost))}
+          {clusterDetails(cluster, changes)} {leader && t.leads(visible(leader), reign.replace(" ", "\u00a0"))}
+          {clients.length > 0 && t.areLost(clients.length, namesOf(clients))}
         </p>
       </div>
       <CommandButton class="no-phone" command={snapshot} busy={t.saving}>
@@ -77,13 +84,6 @@ function Lede({ group, lost }: { group: Group; lost: readonly Node[] }) {
       </CommandButton>
     </div>
   );
-}
-
-function verdictOn({ leader, spare, servers }: Group): [Health, string] {
-  if (leader === undefined) return ["crit", t.leaderless];
-  if (spare === undefined) return ["lost", t.led];
-  const ailing = servers.filter(({ health }) => health !== "ok").length;
-  return ailing > 0 ? ["warn", t.ailing(ailing, spare)] : ["ok", t.healthy(spare)];
 }
 
 /** A plain link could not carry the token. */

@@ -1,13 +1,14 @@
 import { useState } from "preact/hooks";
 import { call } from "../base/api.ts";
 import { distance } from "../../../../core/catalog/apply/coordinates.ts";
-import { self } from "../base/agent.ts";
+import { memberStatus } from "../../rules/cluster.ts";
+import { contact, self } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";
 import { datacenter, href } from "../base/router.ts";
 import { hoursText, minute, now, timeText } from "../base/time.ts";
 import { figure, visible } from "../base/words.ts";
 import { Card } from "../catalog/detail.tsx";
-import { type CoordinateRow, coordinateOf, memberStatus, reapTime, useMembers } from "../catalog/members.ts";
+import { type CoordinateRow, coordinateOf, reapTime, useMembers } from "../catalog/members.ts";
 import { gossipCheck, type Node } from "../catalog/model.ts";
 import { useSince } from "../catalog/past.ts";
 import { removal } from "../catalog/repairs.tsx";
@@ -79,8 +80,9 @@ export function Datacenters() {
     return median === undefined ? "—" : `${figure(Math.ceil(median))} ms`;
   };
   const health = (name: string): Health => {
+    if (name === datacenter.value && contact.value.kind === "leaderless") return "down";
     const has = (status: number) => pool?.some(({ Tags, Status }) => Tags.dc === name && Status === status);
-    if (has(memberStatus.failed)) return has(memberStatus.alive) ? "warn" : "crit";
+    if (has(memberStatus.failed)) return has(memberStatus.alive) ? "degraded" : "down";
     // A client agent is not in the WAN pool, and knows only that this datacenter answers.
     return has(memberStatus.alive) || name === datacenter.value ? "ok" : "lost";
   };

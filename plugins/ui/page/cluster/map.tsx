@@ -5,7 +5,7 @@ import { route, setQuery } from "../base/router.ts";
 import { visible } from "../base/words.ts";
 import { Card } from "../catalog/detail.tsx";
 import { roleOf, useCoordinates } from "../catalog/members.ts";
-import { type Catalog, compareNames, grouped, type Node } from "../catalog/model.ts";
+import { compareNames, grouped, type Node } from "../catalog/model.ts";
 import { Icon } from "../parts/parts.ts";
 import { arrange, flatness, half, Labels, type Place, type Point, rings } from "./layout.ts";
 import { t } from "./words.ts";
@@ -29,9 +29,9 @@ function short(name: string): string {
   return letters.length > lettersMax ? `${letters.slice(0, lettersMax - 5).join("")}…` : letters.join("");
 }
 
-export function MapCard({ catalog, leader }: { catalog: Catalog; leader: string | undefined }) {
+export function MapCard({ nodes, leader }: { nodes: readonly Node[]; leader: string | undefined }) {
   const coordinates = useCoordinates();
-  const known = catalog.nodes.filter(({ name }) => coordinates?.has(name));
+  const known = nodes.filter(({ name }) => coordinates?.has(name));
   const origin =
     [route.value.query.get("from"), self.value?.Config.NodeName, leader].find((name) => coordinates?.has(name ?? "")) ??
     coordinates?.keys().next().value;
@@ -47,7 +47,7 @@ export function MapCard({ catalog, leader }: { catalog: Catalog; leader: string 
       };
     });
     return arrange(places.filter(({ roundTrip }) => Number.isFinite(roundTrip)));
-  }, [catalog, coordinates, origin]);
+  }, [nodes, coordinates, origin]);
   if (!coordinates) return null;
   if (origin === undefined)
     return (

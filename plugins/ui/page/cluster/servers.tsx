@@ -1,15 +1,20 @@
+import type { ClusterHealth, Server } from "../../rules/cluster.ts";
+import { millisOf } from "../../rules/health.ts";
 import { request } from "../base/api.ts";
 import { type Command, useCommands } from "../base/commands.ts";
 import { href } from "../base/router.ts";
 import { figure, visible } from "../base/words.ts";
 import { Card } from "../catalog/detail.tsx";
-import { millisOf, useMemberVersions } from "../catalog/members.ts";
+import { useMemberVersions } from "../catalog/members.ts";
+import { compareNames } from "../catalog/model.ts";
 import { CommandButton, Copy, copyText, Icon, Mark, Menu, notify, Table, Time } from "../parts/parts.ts";
-import type { Group, Server } from "./group.ts";
 import { t } from "./words.ts";
 
-export function Servers({ group }: { group: Group }) {
-  const heirs = group.servers.filter(({ Leader, Voter, health }) => group.leader && !Leader && Voter && health === "ok");
+const marks = { alive: "ok", unhealthy: "warn", failed: "crit", unknown: "lost" } as const;
+
+export function Servers({ cluster: { servers, leader } }: { cluster: ClusterHealth }) {
+  const rows = servers.toSorted((a, b) => Number(b.Leader) - Number(a.Leader) || compareNames(a.Node, b.Node));
+  const heirs = rows.filter(({ Leader, Voter, state }) => leader && !Leader && Voter && state === "alive");
   const toAny = heirs.length > 0 ? handOver() : undefined;
   useCommands(toAny ? [toAny] : []);
   const versionOf = useMemberVersions();
@@ -18,7 +23,7 @@ export function Servers({ group }: { group: Group }) {
     { label: t.copyAddress, icon: "copy", key: "c", run: () => copyText(server.Address) },
   ];
   const columns = [
-    ...[t.server, t.role, t.position].map((label) => ({ label })),
+    ...[t.server, t.role, t.suffrage, t.position].map((label) => ({ label })),
     ...[t.behind, t.contact, t.term].map((label) => ({ label, class: "num" })),
     ...[t.stable, t.version].map((label) => ({ label })),
     { label: t.actions, unseen: true },
@@ -27,7 +32,7 @@ export function Servers({ group }: { group: Group }) {
     <>
       <td class="max">
         <a class="name" href={href(["nodes", server.Node])} title={server.Address}>
-          <Mark health={server.health} spoken />
+          <Mark health={marks[server.state]} spoken />
           <span class="cut">{visible(server.Node)}</span>
         </a>
       </td>
@@ -38,10 +43,11 @@ export function Servers({ group }: { group: Group }) {
             {t.leader}
           </span>
         ) : (
-          <span class="dim">{server.Voter ? t.voter : t.nonVoter}</span>
+          <span class="dim">{server.state === "failed" ? t.lost : leader ? t.follower : "—"}</span>
         )}
       </td>
-      <Progress server={server} leaderIndex={group.servers[0]?.report?.LastIndex ?? 0} />
+      <td class="fit dim">{server.Voter ? t.voter : t.nonVoter}</td>
+      <Progress server={server} leaderIndex={leader?.report?.LastIndex ?? 0} />
       <td class="fit no-phone faint">{visible(versionOf(server.Node) ?? server.report?.Version ?? "—")}</td>
       <td class="fit num no-phone">
         {server.Leader ? (
@@ -56,7 +62,7 @@ export function Servers({ group }: { group: Group }) {
   );
   return (
     <section class="card servers">
-      <Table label={t.server} columns={columns} rows={group.servers} keyOf={({ ID }) => ID} cells={cells} commands={commands} />
+      <Table label={t.server} columns={columns} rows={rows} keyOf={({ ID }) => ID} cells={cells} commands={commands} />
     </section>
   );
 }
@@ -95,10 +101,9 @@ function handOver(heir?: Server): Command {
 }
 
 /** Appears when a majority is lost, and not during an ordinary election. */
-export function Recovery({ group }: { group: Group }) {
-  const voters = group.servers.filter(({ Voter }) => Voter);
-  const alive = voters.filter(({ health }) => health === "ok");
-  if (alive.length === 0 || alive.length > voters.length / 2) return null;
+export function Recovery({ cluster: { servers, quorum } }: { cluster: ClusterHealth }) {
+  const alive = servers.filter(({ Voter, state }) => Voter && state === "alive");
+  if (alive.length === 0 || alive.length >= quorum) return null;
   return (
     <Card title={t.recover}>
       <div class="pad advice">

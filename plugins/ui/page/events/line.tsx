@@ -3,7 +3,7 @@ import { href } from "../base/router.ts";
 import { durationText, hoursText, timeText } from "../base/time.ts";
 import { visible } from "../base/words.ts";
 import { reapTime } from "../catalog/members.ts";
-import { answers, type Catalog, type Node } from "../catalog/model.ts";
+import { type Catalog, healthyOf, type Node } from "../catalog/model.ts";
 import { removal } from "../catalog/repairs.tsx";
 import { keyHref } from "../kv/address.ts";
 import { CommandButton, Icon, Mark, Time } from "../parts/parts.ts";
@@ -88,7 +88,7 @@ function Name({ subject, name }: Pick<Story, "subject" | "name">) {
 function Consequences({ story, loss }: LineProps) {
   const carried = (loss?.catalog.services ?? [])
     .filter(({ instances }) => instances.some(({ node }) => node === loss?.node))
-    .map(({ name, instances }) => ({ name, left: instances.filter(answers).length }))
+    .map((service) => ({ name: service.name, left: healthyOf(service) }))
     .sort((a, b) => a.left - b.left);
   const count = carried.length + story.consequences.length;
   if (count === 0 && !loss) return null;

@@ -3,8 +3,9 @@
  * services, a failed check ends a session and frees its locks. Such changes become the consequences
  * of their cause, or a silent part of it.
  */
-import { type Check, gossipCheck, grouped, healthOf, keyOn } from "../catalog/model.ts";
-import type { Change } from "../catalog/spans.ts";
+import { awaitsResult, checkState } from "../../rules/health.ts";
+import { type Check, gossipCheck, grouped, keyOn } from "../catalog/model.ts";
+import { type Change, stateBefore } from "../catalog/spans.ts";
 import type { Health } from "../parts/parts.ts";
 
 export const topics = ["health", "members", "leader", "keys"] as const;
@@ -17,6 +18,8 @@ type Verb =
   | "removed"
   | "joined"
   | "left"
+  | "removedFailing"
+  | "started"
   | "silent"
   | "back"
   | "leads"
@@ -55,13 +58,16 @@ export interface Story extends Telling {
   readonly changes: Change[];
 }
 
+/** For each check that does not pass: since when, and whether it began without a result. */
+type Failing = Map<string, { readonly since: number; readonly isNew: boolean }>;
+
 /** A cause is told before anything that it can cause. */
 const causesFirst = ["node", "service", "check", "session", "key"];
 
 /** Takes changes oldest first, and returns stories newest first. */
 export function storiesOf(changes: readonly Change[]): Story[] {
   const stories: Story[] = [];
-  const failingSince = new Map<string, number>();
+  const failingSince: Failing = new Map();
   for (const entry of grouped(changes, ({ Index }) => String(Index)).values()) {
     const causes = new Map<string, Story>();
     for (const change of entry.sort((a, b) => causesFirst.indexOf(a.Kind) - causesFirst.indexOf(b.Kind))) {
@@ -77,6 +83,14 @@ export function storiesOf(changes: readonly Change[]): Story[] {
       const cause = needs.map((link) => causes.get(link)).find(Boolean);
       if (gives !== undefined) causes.set(gives, cause ?? story);
       if (cause === undefined) stories.push(story);
+      // The removal of a node or service ends its failure, but must not read like a recovery.
+      if (
+        cause &&
+        (cause.verb === "left" || cause.verb === "removed") &&
+        story.turn?.[0] === "crit" &&
+        story.subject === cause.subject
+      )
+        Object.assign(cause, { verb: "removedFailing", turn: story.turn });
       cause?.changes.push(change);
       if (change.Kind === "service" || change.Kind === "key") cause?.consequences.push(story);
     }
@@ -96,7 +110,7 @@ function linksOf({ Kind, Before, After }: Change): { needs?: string[]; gives?: s
     }
     case "check": {
       const { Node, ServiceID } = (After ?? Before)!;
-      const isNews = After !== null && After.Status !== (Before?.Status ?? "passing");
+      const isNews = After !== null && After.Status !== (Before?.Status ?? "passing") && !awaitsResult(After);
       const endsSessions = After === null || After.Status === "critical";
       return { needs: isNews ? [] : [`${fate} ${keyOn(Node, ServiceID)}`], ...(endsSessions && { gives: `failed ${Node}` }) };
     }
@@ -111,7 +125,7 @@ function linksOf({ Kind, Before, After }: Change): { needs?: string[]; gives?: s
   }
 }
 
-function tell({ Kind, Before, After, Time }: Change, failingSince: Map<string, number>): Telling | undefined {
+function tell({ Kind, Before, After, Time }: Change, failingSince: Failing): Telling | undefined {
   const either = (added: Verb, gone: Verb): Verb => (Before === null ? added : After === null ? gone : "changed");
   switch (Kind) {
     case "node": {
@@ -141,23 +155,22 @@ function tell({ Kind, Before, After, Time }: Change, failingSince: Map<string, n
   }
 }
 
-function tellCheck(
-  { Before, After }: Record<"Before" | "After", Check | null>,
-  at: number,
-  failingSince: Map<string, number>,
-): Telling {
+function tellCheck({ Before, After }: Record<"Before" | "After", Check | null>, at: number, failingSince: Failing): Telling {
   const { Node, CheckID, Name, ServiceName, Notes, Output } = (After ?? Before)!;
   const about = { topic: "health", subject: ServiceName ? "service" : "node", name: ServiceName || Node, node: Node } as const;
-  const [from, to] = [Before && healthOf(Before), After && healthOf(After)];
   const key = keyOn(Node, CheckID);
-  const since = failingSince.get(key);
-  if (to === null || to === "ok") failingSince.delete(key);
-  else if (from === null || from === "ok") failingSince.set(key, at);
+  const { since, isNew = false } = failingSince.get(key) ?? {};
   const lasted = since === undefined ? undefined : at - since;
+  if (Before?.Status === After?.Status) return { ...about, verb: "checkChanged", detail: Name };
+  const [from, to] = [Before && stateBefore(Before, After, lasted ?? Infinity, isNew), After && checkState(After)];
+  if (to === null || to === "ok") failingSince.delete(key);
+  else failingSince.set(key, { since: from === "starting" ? at : (since ?? at), isNew: to === "starting" });
 
-  if (from === to) return { ...about, verb: "checkChanged", detail: Name };
   if (to === "maint") return { ...about, verb: "rests", turn: ["ok", to], detail: Notes && `“${Notes}”` };
   if (from === "maint") return { ...about, verb: "resumes", turn: [from, "ok"], lasted };
+  if (to === "starting") return { ...about, verb: "checkAdded", detail: Name };
+  if (from === "starting" && to === "ok") return { ...about, verb: "started", turn: [from, to], lasted, detail: `(${Name})` };
+  if (to === null && from === "crit") return { ...about, verb: "checkRemoved", turn: [from, "lost"], detail: Name };
   if (to === null || (from === null && to === "ok")) return { ...about, verb: to ? "checkAdded" : "checkRemoved", detail: Name };
   const turn = [from ?? "lost", to] as const;
   if (CheckID === gossipCheck)

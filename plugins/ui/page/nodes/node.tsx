@@ -3,7 +3,7 @@ import { Card, DetailHead, type Fact, Facts, metaFacts } from "../catalog/detail
 import { Since } from "../catalog/health.tsx";
 import { InstanceTable } from "../catalog/instances.tsx";
 import { roleOf, useLeader, useVersions } from "../catalog/members.ts";
-import { type Catalog, type Check, causesOf, gossipCheck, healthOf, type Node, rate } from "../catalog/model.ts";
+import { type Catalog, type Check, gossipCheck, healthOf, type Node, rate } from "../catalog/model.ts";
 import { usePast, useSince } from "../catalog/past.ts";
 import { dnsName, removal, runCheck } from "../catalog/repairs.tsx";
 import { t as common } from "../catalog/words.ts";
@@ -69,7 +69,7 @@ export function NodePage({ node, catalog }: { node: Node; catalog: Catalog }) {
 
 function Verdict({ node }: { node: Node }) {
   const { health, agent, instances } = node;
-  const since = useSince()(causesOf(node));
+  const since = useSince()(node);
   const dated = since !== undefined;
   const end = (
     <>
@@ -92,11 +92,12 @@ function Verdict({ node }: { node: Node }) {
         {t.allPass(instances.length)}
       </p>
     );
+  const state = health as Parameters<typeof t.state>[0];
   if (rate(node.machineChecks) === health)
     return (
       <p class="dim verdict">
         {t.machine}
-        {t.state(health, 1, dated)}
+        {t.state(state, 1, dated)}
         {end}
       </p>
     );
@@ -108,7 +109,7 @@ function Verdict({ node }: { node: Node }) {
       {before}
       <b>{common.list(names.slice(0, namedMax), names.length - namedMax)}</b>
       {after}
-      {t.state(health, names.length, dated)}
+      {t.state(state, names.length, dated)}
       {end}
     </p>
   );

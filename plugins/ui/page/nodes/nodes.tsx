@@ -5,7 +5,7 @@ import { figure, visible } from "../base/words.ts";
 import { Absent, WithCatalog } from "../catalog/detail.tsx";
 import { NameCell, StateCell } from "../catalog/health.tsx";
 import { Listing } from "../catalog/listing.tsx";
-import { onScale, roleOf, useLeader, useRoundTrips, useVersions } from "../catalog/members.ts";
+import { onScale, roleOf, useLeader, useNodes, useRoundTrips, useVersions } from "../catalog/members.ts";
 import { type Catalog, compareNames, type Node } from "../catalog/model.ts";
 import { commandsOf, removal } from "../catalog/repairs.tsx";
 import { t as common } from "../catalog/words.ts";
@@ -41,6 +41,7 @@ const columns = () => [
 
 function Nodes({ catalog }: { catalog: Catalog }) {
   const here = atHome.value ? self.value?.Config.NodeName : undefined;
+  const nodes = useNodes(catalog);
   const leader = useLeader(catalog);
   const versionOf = useVersions();
   const roundTrip = useRoundTrips(here);
@@ -85,7 +86,7 @@ function Nodes({ catalog }: { catalog: Catalog }) {
     ["cluster", [<Icon key="map" name="globe" />, t.map]],
   ] as const;
   return (
-    <Listing kind="node" all={catalog.nodes} search={t.search} columns={columns()} cells={cells}>
+    <Listing kind="node" all={nodes} search={t.search} columns={columns()} cells={cells}>
       <div class="no-phone">
         <Choice<string> label={t.view} value="nodes" options={views} onChange={(page) => navigate(href([page]))} />
       </div>

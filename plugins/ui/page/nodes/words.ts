@@ -4,10 +4,10 @@ import { capital, spelled } from "../catalog/words.ts";
 export const t = words(
   {
     search: { label: "Search nodes", placeholder: "Name, address, service or expression" },
-    roles: { leader: "leader", server: "server", client: "client", external: "external" },
+    roles: { leader: "Leader", server: "Server", client: "Client", external: "External" },
     role: "Role",
     checks: "Checks",
-    fromHere: "Round trip from here",
+    fromHere: "Round-trip time",
     version: "Version",
     noAnswer: "no answer",
     thisAgent: "this agent",
@@ -16,14 +16,14 @@ export const t = words(
     map: "Map",
     older: "older",
     newer: "newer",
-    servicesHere: "Services here",
-    machineChecks: "Checks of the machine",
-    gossip: "Answers gossip",
-    toOthers: "Round trip to the other nodes",
+    servicesHere: "Services",
+    machineChecks: "Node checks",
+    gossip: "Serf health",
+    toOthers: "Round-trip time to other nodes",
     median: (millis: string) => `median ${millis} ms`,
-    agent: { alive: "The machine answers. ", none: "The machine has no agent. " },
-    silent: "The machine has not answered",
-    machine: "The machine ",
+    agent: { alive: "The node is alive. ", none: "The node is external: it has no agent. " },
+    silent: "The node has been unreachable",
+    machine: "The node ",
     beforeTime: " ",
     stop: ".",
     allPass: (n: number) =>
@@ -32,9 +32,9 @@ export const t = words(
       all === 1 ? "Its only service, " : `${capital(spelled(n))} of its ${spelled(all)} services, `,
       ", ",
     ],
-    state: (health: "crit" | "warn" | "maint", n: number, dated: boolean) => {
+    state: (health: "crit" | "warn" | "starting" | "maint", n: number, dated: boolean) => {
       const verb = dated ? `${n === 1 ? "has" : "have"} been` : n === 1 ? "is" : "are";
-      return `${verb} ${{ crit: "failing", warn: "warning", maint: "in maintenance" }[health]}`;
+      return `${verb} ${{ crit: "failing", warn: "warning", starting: "starting", maint: "in maintenance" }[health]}`;
     },
   },
   {
@@ -42,7 +42,7 @@ export const t = words(
     roles: { leader: "领导者", server: "服务器", client: "客户端", external: "外部节点" },
     role: "角色",
     checks: "检查",
-    fromHere: "往返时间（从当前代理）",
+    fromHere: "往返时间",
     version: "版本",
     noAnswer: "无响应",
     thisAgent: "当前代理",
@@ -53,7 +53,7 @@ export const t = words(
     newer: "较新",
     servicesHere: "此节点上的服务",
     machineChecks: "节点检查",
-    gossip: "响应 Gossip",
+    gossip: "Serf 健康状态",
     toOthers: "到其他节点的往返时间",
     median: (millis) => `中位数 ${millis} 毫秒`,
     agent: { alive: "节点响应正常。", none: "此节点没有代理。" },
@@ -63,6 +63,6 @@ export const t = words(
     stop: "。",
     allPass: (n) => (n === 0 ? "此节点上没有服务。" : `其 ${figure(n)} 个服务全部正常。`),
     someOf: (_, all) => [`其 ${figure(all)} 个服务中的 `, " "],
-    state: (health) => ({ crit: "出现故障", warn: "出现警告", maint: "处于维护中" })[health],
+    state: (health) => ({ crit: "出现故障", warn: "出现警告", starting: "正在启动", maint: "处于维护中" })[health],
   },
 );

@@ -1,11 +1,13 @@
+import type { ClusterHealth } from "../../rules/cluster.ts";
 import { useLive } from "../base/live.ts";
 import { atHome, href } from "../base/router.ts";
 import { durationText, now } from "../base/time.ts";
 import { figure, visible } from "../base/words.ts";
 import { Card, Facts } from "../catalog/detail.tsx";
-import { serversOf, useAutopilot, useLeader } from "../catalog/members.ts";
+import { useNodes } from "../catalog/members.ts";
 import { type Catalog, countOf } from "../catalog/model.ts";
 import type { Past } from "../catalog/past.ts";
+import { clusterMarks } from "../catalog/servers.ts";
 import { t as common } from "../catalog/words.ts";
 import { Mark } from "../parts/parts.ts";
 import { t } from "./words.ts";
@@ -18,41 +20,57 @@ function useKeyCount(): number | undefined {
   return data?.Gauges.find(({ Name }) => Name.endsWith(".state.kv_entries"))?.Value;
 }
 
-export function ClusterCard({ catalog, past }: { catalog: Catalog; past: Past | undefined }) {
-  const { nodes, instances } = catalog;
-  const leader = useLeader(catalog);
-  const verdict = useAutopilot();
+export function ClusterCard({ catalog, cluster, past }: { catalog: Catalog; cluster: ClusterHealth; past: Past | undefined }) {
+  const { instances } = catalog;
+  const { state, leader, servers, tolerance } = cluster;
+  const nodes = useNodes(catalog);
   const keys = useKeyCount();
   const election = past?.changes.findLast((change) => change.Kind === "leader");
   const reign =
-    election && election.After?.Node === leader?.name && t.lasting(durationText(now.value - Date.parse(election.Time)));
-  const health = verdict?.Healthy ? "ok" : "warn";
-  const state = verdict && (
+    election && election.After?.Node === leader?.Node && t.lasting(durationText(now.value - Date.parse(election.Time)));
+  const verdict = (
     <>
       <span class="grow" />
-      <a class={`state ${health}`} href={href(["cluster"])}>
-        <Mark health={health} />
-        {verdict.Healthy ? t.healthy : t.degraded}
+      <a class={`state ${clusterMarks[state]}`} href={href(["cluster"])}>
+        <Mark health={clusterMarks[state]} />
+        {t.states[state]}
       </a>
     </>
   );
+  const census = (states: readonly (keyof typeof t.census)[], all: readonly string[]) =>
+    common.list(
+      states.flatMap((state) => {
+        const count = all.filter((one) => one === state).length;
+        return count > 0 ? `${figure(count)} ${t.census[state]}` : [];
+      }),
+      0,
+    );
+  const leads = leader && (
+    <span>
+      <b>{visible(leader.Node)}</b> <span class="faint">{reign}</span>
+    </span>
+  );
   return (
-    <Card title={t.cluster} beside={state}>
+    <Card title={t.cluster} beside={verdict}>
       <Facts
         facts={[
+          [t.leader, leads ?? "–"],
           [
-            t.leader,
-            leader ? (
-              <span key="leader">
-                <b>{visible(leader.name)}</b> <span class="faint">{reign}</span>
-              </span>
-            ) : (
-              "–"
+            t.servers,
+            census(
+              ["alive", "unhealthy", "failed", "unknown"],
+              servers.map(({ state }) => state),
             ),
           ],
-          [t.servers, verdict ? t.mayFail(serversOf(catalog).length, verdict.FailureTolerance) : serversOf(catalog).length],
-          [common.title.node, t.nodesLost(nodes.length, nodes.filter(({ agent }) => agent === "lost").length)],
-          [common.instances, t.instancesPassing(instances.length, countOf(instances, "ok"))],
+          [t.tolerance, tolerance !== undefined && t.mayFail(tolerance)],
+          [
+            common.title.node,
+            census(
+              ["alive", "failed", "none"],
+              nodes.map(({ agent }) => (agent === "lost" ? "failed" : agent)),
+            ),
+          ],
+          [common.instances, state !== "leaderless" && t.instancesPassing(instances.length, countOf(instances, "ok"))],
           [t.keys, keys && figure(keys)],
         ]}
       />

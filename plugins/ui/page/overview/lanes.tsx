@@ -1,47 +1,58 @@
-import { href } from "../base/router.ts";
-import { day, durationText, minute, now, timeText } from "../base/time.ts";
+/** The health of services and nodes over time. The address holds the `range`, in minutes. */
+import { useMemo } from "preact/hooks";
+import { href, route, setQuery } from "../base/router.ts";
+import { day, durationText, hoursText, minute, now, timeText } from "../base/time.ts";
 import { visible } from "../base/words.ts";
 import { Card } from "../catalog/detail.tsx";
-import { grouped, severity, worst } from "../catalog/model.ts";
+import type { Catalog } from "../catalog/model.ts";
 import type { Past } from "../catalog/past.ts";
-import { joined, type Span } from "../catalog/spans.ts";
+import type { Stretch } from "../catalog/spans.ts";
 import { t as common } from "../catalog/words.ts";
-import { healthWords, Icon, Mark } from "../parts/parts.ts";
+import { Choice, healthWords, Icon, Mark } from "../parts/parts.ts";
+import { fittingRange, type Lane, lanesOf, outcomeOf } from "./timeline.ts";
 import { t } from "./words.ts";
 
 const lanesMax = 8;
+const barsMax = 200;
 const electionsMax = 20;
+const ranges = [15, 60, 360, 1440];
 
-/** The place of a time in the lane, in percent. */
-const placeOf = (time: number, { start }: Past): number => Math.min(100, Math.max(0, (100 * (time - start)) / day));
-const healthNow = (spans: readonly Span[]) => worst(spans.filter(({ to }) => to === Infinity).map(({ health }) => health));
+/** The place of a time on the axis, in percent. */
+const placeOf = (time: number, { from, to }: Stretch): number => Math.min(100, Math.max(0, (100 * (time - from)) / (to - from)));
 
-export function Lanes({ past }: { past: Past }) {
-  const newestFirst = past.spans.toSorted((a, b) => b.from - a.from);
-  const lanes = [
-    ...grouped(newestFirst, ({ check }) => href(check.ServiceName ? ["services", check.ServiceName] : ["nodes", check.Node])),
-  ];
-  lanes.sort(([, a], [, b]) => severity[healthNow(b)] - severity[healthNow(a)]);
-  const events = (
+export function Lanes({ catalog, past }: { catalog: Catalog; past: Past }) {
+  const chosen = ranges.find((range) => String(range) === route.value.query.get("range"));
+  const start = chosen ? past.start + day - (chosen + 1) * minute : past.start;
+  const all = useMemo(() => lanesOf(catalog, past.spans, start), [catalog, past, start]);
+  const lanes = all.slice(0, lanesMax);
+  const range = chosen ? chosen * minute : fittingRange(lanes, past.knownFrom, now.value);
+  const axis = { from: now.value - range, to: now.value };
+  const beside = (
     <>
       <span class="grow small faint cut">{past.knownFrom > past.start && t.remembered(timeText(past.knownFrom))}</span>
-      <a class="small faint" href={href(["events"])}>
+      <Choice
+        label={t.range}
+        value={chosen ?? 0}
+        options={[[0, t.auto], ...ranges.map((range) => [range, hoursText(range * minute)] as const)]}
+        onChange={(range) => setQuery({ range: range ? String(range) : "" })}
+      />
+      <a class="small faint no-phone" href={href(["events"])}>
         {common.allEvents}
       </a>
     </>
   );
   return (
-    <Card title={common.lastDay} beside={events}>
+    <Card title={t.timeline} beside={beside}>
       <div class="lanes">
-        {lanes.slice(0, lanesMax).map(([address, spans]) => (
-          <Lane key={address} address={address} spans={spans} past={past} />
+        {lanes.map((lane) => (
+          <Row key={lane.kind + lane.name} lane={lane} past={past} axis={axis} />
         ))}
-        <Elections past={past} />
-        <div class="lab faint">{lanes.length > lanesMax && t.more(lanes.length - lanesMax)}</div>
+        <Elections past={past} axis={axis} />
+        <div class="lab faint">{all.length > lanesMax && t.more(all.length - lanesMax)}</div>
         <div class="axis">
           {[0, 25, 50, 75, 100].map((place) => (
-            <span key={place} class={place % 50 ? "no-phone" : ""} style={{ left: `${place}%` }}>
-              {place === 100 ? t.now : timeText(past.start + (day * place) / 100, "clock")}
+            <span key={place} class={place % 50 ? "no-phone roomy" : ""} style={{ left: `${place}%` }}>
+              {place === 100 ? t.now : timeText(axis.from + (range * place) / 100, range < 4 * minute ? "seconds" : "clock")}
             </span>
           ))}
         </div>
@@ -50,61 +61,47 @@ export function Lanes({ past }: { past: Past }) {
   );
 }
 
-function Lane({ address, spans, past }: { address: string; spans: readonly Span[]; past: Past }) {
-  const { check } = spans[0] as Span;
-  const last = joined(spans).at(-1)!;
-  const health = healthNow(spans);
-  const lasted = durationText((health === "ok" ? last.to : now.value) - last.from);
-  const bars = (["maint", "warn", "crit"] as const).flatMap((state) =>
-    joined(
-      spans.filter((span) => span.health === state),
-      minute,
-    ).map(({ from, to }) => (
-      <span
-        key={state + from}
-        class={`bar ${state}`}
-        title={`${healthWords[state]} ${common.since(timeText(from))}`}
-        style={{ right: `${100 - placeOf(to, past)}%`, width: `${placeOf(to, past) - placeOf(from, past)}%` }}
-      />
-    )),
-  );
+function Row({ lane, past, axis }: { lane: Lane; past: Past; axis: Stretch }) {
+  const { kind, name, subject, health, spans } = lane;
+  const periods = useMemo(() => past.of(subject ?? { kind, name }), [lane, past]).filter(({ to }) => to > axis.from);
+  const outcome = outcomeOf(periods, [
+    ...spans,
+    ...past.spans.filter(({ check }) => kind === "service" && check.ServiceID === ""),
+  ]);
+  const lasted = outcome && durationText(Math.min(outcome.to, axis.to) - outcome.from);
+  const told = outcome && t.outcomes[outcome.kind](lasted!, healthWords[outcome.health]);
+  const note = health === "maint" && visible(spans.find((span) => span.health === health)?.check.Notes ?? "");
+  const caption = note || (outcome && (outcome.failures > 1 ? t.repeated(outcome.failures) : "") + told);
   return (
     <>
-      <a class="lab" href={address}>
+      <a class="lab" href={subject ? href([`${kind}s`, name]) : href(["events"], { about: name })}>
         <Mark health={health} spoken />
-        <span class="cut">{visible(check.ServiceName || check.Node)}</span>
+        <span class="cut">{visible(name)}</span>
       </a>
       <div class="lane">
-        {bars}
-        <Caption
-          from={placeOf(last.from, past)}
-          to={placeOf(last.to, past)}
-          text={health === "ok" ? t.backAfter(lasted) : (health === "maint" && visible(check.Notes)) || lasted}
-        />
+        {periods.slice(-barsMax).map(({ from, to, health }) => (
+          <span
+            key={from}
+            class={`bar ${health}`}
+            title={`${healthWords[health]} ${common.since(timeText(from))}`}
+            style={{ right: `${100 - placeOf(to, axis)}%`, width: `${placeOf(to, axis) - placeOf(from, axis)}%` }}
+          />
+        ))}
+      </div>
+      <div class="tell cut" title={caption}>
+        {caption}
       </div>
     </>
   );
 }
 
-/** Stands on the side of a bar that has more room, or on the bar if neither has enough. */
-function Caption({ from, to, text }: { from: number; to: number; text: string }) {
-  const room = Math.max(from, 100 - to, 25);
-  const side = from > 100 - to ? "right" : "left";
-  return (
-    <span class="tell cut" style={{ [side]: `calc(${100 - room}% + 8px)`, maxWidth: `calc(${room}% - 8px)` }}>
-      {text}
-    </span>
-  );
-}
-
-function Elections({ past }: { past: Past }) {
+function Elections({ past, axis }: { past: Past; axis: Stretch }) {
   const elections = past.changes
     .filter((change) => change.Kind === "leader")
-    .filter(({ Time }) => Date.parse(Time) > past.start)
+    .filter(({ Time }) => Date.parse(Time) > axis.from)
     .slice(-electionsMax);
   const last = elections.at(-1);
-  const place = last ? placeOf(Date.parse(last.Time), past) : 0;
-  const names = [last?.Before?.Node, last?.After?.Node].filter(Boolean).join(" → ");
+  const names = [...new Set([last?.Before?.Node, last?.After?.Node])].filter(Boolean).join(" → ");
   return (
     <>
       <div class="lab">
@@ -113,12 +110,12 @@ function Elections({ past }: { past: Past }) {
       </div>
       <div class="lane">
         {elections.map(({ ID, Time }) => (
-          <span key={ID} class="mark" style={{ left: `${placeOf(Date.parse(Time), past)}%` }}>
+          <span key={ID} class="mark" style={{ left: `${placeOf(Date.parse(Time), axis)}%` }}>
             <Icon name="crown" />
           </span>
         ))}
-        <Caption from={place} to={place} text={visible(names) || t.noElection} />
       </div>
+      <div class="tell cut">{visible(names) || t.noElection}</div>
     </>
   );
 }

@@ -2,53 +2,75 @@
  * The first page: is anything wrong, since when, and what can be done about it?
  *
  *   troubles.ts  todo.tsx   the things to do, joined by cause
- *   lanes.tsx               the last 24 hours
+ *   timeline.ts  lanes.tsx  the health of up to 24 hours
  *   cluster-card.tsx        leader, servers and counts
  *   first-run.tsx           takes the page's place while no service is registered
  */
 import { useRef, useState } from "preact/hooks";
+import type { ClusterHealth } from "../../rules/cluster.ts";
+import { contact } from "../base/agent.ts";
 import { datacenter, href } from "../base/router.ts";
 import { durationText, minute, timeText } from "../base/time.ts";
 import { figure, visible } from "../base/words.ts";
 import { useCommands } from "../base/commands.ts";
-import { hrefOf } from "../catalog/catalog.ts";
+import { hrefOf, useCatalog } from "../catalog/catalog.ts";
 import { Card, CatalogForbidden, WithCatalog } from "../catalog/detail.tsx";
 import { Pips } from "../catalog/health.tsx";
-import { answers, type Catalog, countOf, isTroubled, type Service } from "../catalog/model.ts";
+import { type Catalog, countOf, healthyOf, isTroubled, type Service } from "../catalog/model.ts";
 import { type Past, usePast, useSince } from "../catalog/past.ts";
 import { CommandButton, copyText, type Health, healthWords, Icon, Mark } from "../parts/parts.ts";
 import { isTouched, useSteady } from "../parts/steady.ts";
-import { useAutopilot } from "../catalog/members.ts";
+import { useCluster } from "../catalog/members.ts";
+import { clusterDetails, clusterHeadline, clusterMarks } from "../catalog/servers.ts";
 import { ClusterCard } from "./cluster-card.tsx";
 import { FirstRun } from "./first-run.tsx";
 import { Lanes } from "./lanes.tsx";
-import { summaryLine, Todo } from "./todo.tsx";
+import { datedBy, summaryLine, Todo } from "./todo.tsx";
 import { type Trouble, troublesOf } from "./troubles.ts";
 import { t } from "./words.ts";
 
 const tilesMax = 200;
 const sentencesMax = 3;
 
-export const Page = () => <WithCatalog>{(catalog) => <Overview catalog={catalog} />}</WithCatalog>;
+export function Page() {
+  const cluster = useCluster();
+  const isEmpty = !useCatalog().data?.services.length;
+  // A cluster that never had a leader has no catalog.
+  if (isEmpty && cluster.state === "leaderless")
+    return (
+      <div class="lede">
+        <Mark health="down" />
+        <div>
+          <h1>{clusterHeadline(cluster)}</h1>
+          <p>{clusterDetails(cluster)}</p>
+        </div>
+      </div>
+    );
+  return <WithCatalog>{(catalog) => <Overview catalog={catalog} cluster={cluster} />}</WithCatalog>;
+}
 
-function Overview({ catalog }: { catalog: Catalog }) {
+const needsAttention = ({ state }: ClusterHealth): boolean => isTroubled({ health: clusterMarks[state] });
+
+function Overview({ catalog, cluster }: { catalog: Catalog; cluster: ClusterHealth }) {
   const past = usePast(catalog);
   const troubles = troublesOf(catalog);
+  const servers = needsAttention(cluster) ? { cluster, details: clusterDetails(cluster, past?.changes) } : undefined;
+  const isCalm = troubles.length === 0 && servers === undefined;
   const own = catalog.services.filter(({ name }) => name !== "consul");
   // The guide stays for its later steps when the first service has come.
   const beganEmpty = useRef(own.length === 0);
   const [dismissed, dismiss] = useState(false);
   if (catalog.services.length === 0) return <CatalogForbidden />;
-  if (beganEmpty.current && !dismissed && own.length <= 1 && troubles.length === 0)
+  if (beganEmpty.current && !dismissed && own.length <= 1 && isCalm && !past?.spans.some(isTroubled))
     return <FirstRun catalog={catalog} service={own[0]} onDone={() => dismiss(true)} />;
   return (
     <>
-      <Lede catalog={catalog} troubles={troubles} past={past} />
-      <div class="stack overview">
-        {troubles.length > 0 && <Todo troubles={troubles} />}
+      <Lede catalog={catalog} cluster={cluster} troubles={troubles} past={past} />
+      <div class={`stack overview ${contact.value.kind}`}>
+        {!isCalm && <Todo troubles={troubles} servers={servers} />}
         <div class={past ? "cols two level" : ""}>
-          {past && <Lanes past={past} />}
-          <ClusterCard catalog={catalog} past={past} />
+          {past && <Lanes catalog={catalog} past={past} />}
+          <ClusterCard catalog={catalog} cluster={cluster} past={past} />
         </div>
         <Tiles services={catalog.services} />
       </div>
@@ -56,45 +78,77 @@ function Overview({ catalog }: { catalog: Catalog }) {
   );
 }
 
-function headlineOf({ services }: Catalog, troubles: readonly Trouble[]): [Health, string] {
-  for (const health of ["crit", "warn"] as const) {
-    if (countOf(services, health) > 0) return [health, t[health](countOf(services, health), "service")];
-    const nodes = troubles.filter((trouble) => trouble.health === health).length;
-    if (nodes > 0) return [health, t[health](nodes, "node")];
-  }
-  return ["ok", t.passing(countOf(services, "ok"), countOf(services, "maint"))];
+interface LedeProps {
+  readonly catalog: Catalog;
+  readonly cluster: ClusterHealth;
+  readonly troubles: readonly Trouble[];
+  readonly past: Past | undefined;
 }
 
-function Lede({ catalog, troubles, past }: { catalog: Catalog; troubles: readonly Trouble[]; past: Past | undefined }) {
-  const [health, headline] = headlineOf(catalog, troubles);
-  const since = useSince();
-  const tolerance = useAutopilot()?.FailureTolerance;
-  const summary = () => [
-    `${datacenter.value}, ${timeText(Date.now(), "exact")}: ${headline}`,
-    ...troubles.map((trouble) => summaryLine(trouble, since(trouble.causes))),
-    location.href,
-  ];
-  const copy = { label: t.copySummary, icon: "copy", run: () => copyText(summary().join("\n")) };
-  useCommands([copy]);
-  const failing = catalog.services.filter((service) => service.health === "crit").slice(0, sentencesMax);
+/** Names the worst thing that is true. */
+function headlineOf({ catalog: { services }, cluster, troubles }: LedeProps): [Health, string] {
+  const ofServices = (health: "down" | "degraded" | "warn" | "starting"): [Health, string] | undefined => {
+    const count = countOf(services, health);
+    const name = visible(services.find((one) => one.health === health)?.name ?? "");
+    return count > 0 ? [health, t.services(count, name, health)] : undefined;
+  };
+  const ofNodes = (health: "crit" | "warn"): [Health, string] | undefined => {
+    const count = troubles.filter((trouble) => trouble.health === health).length;
+    return count > 0 ? [health, t.nodes(count, health)] : undefined;
+  };
+  const ofCluster: [Health, string] | undefined = needsAttention(cluster)
+    ? [clusterMarks[cluster.state], clusterHeadline(cluster)]
+    : undefined;
+  if (cluster.state === "leaderless") return ofCluster!;
+  const worst =
+    ofServices("down") ?? ofCluster ?? ofServices("degraded") ?? ofNodes("crit") ?? ofServices("warn") ?? ofNodes("warn");
+  if (worst) return worst;
+  if (["lost", "unreachable"].includes(contact.value.kind)) return ["lost", t.unknown];
+  return ofServices("starting") ?? ["ok", t.passing(countOf(services, "ok"), countOf(services, "maint"))];
+}
+
+/** The sentences under the headline: the services without a healthy instance, then the others. */
+function sentencesOf({ catalog: { services }, cluster, troubles, past }: LedeProps, headline: string): string[] {
+  if (cluster.state === "leaderless") return [t.frozen];
+  const empty = services.filter((service) => healthyOf(service) === 0);
+  const degraded = services.filter(({ health, name }) => health === "degraded" && name !== "consul");
   const failedAt = past?.spans
     .filter((span) => span.health === "crit")
     .reduce((last, { to }) => Math.max(last, to), Math.max(past.start, past.knownFrom));
   const calm = Date.now() - (failedAt ?? Infinity);
+  const isTold = headline === clusterHeadline(cluster) || (troubles.length > 0 && !needsAttention(cluster));
+  const few = degraded.length + empty.length <= sentencesMax;
+  return [
+    ...empty.slice(0, sentencesMax).map(({ name }) => t.noneHealthy(visible(name))),
+    ...(few ? degraded.map((one) => t.someHealthy(visible(one.name), healthyOf(one), one.instances.length)) : []),
+    !few &&
+      degraded.length > 0 &&
+      (empty.length > 0 ? t.sentence(t.services(degraded.length, visible(degraded[0]!.name), "degraded")) : t.stillServe),
+    calm >= minute && t.calmFor(durationText(calm)),
+    !isTold && t.sentence(clusterHeadline(cluster)),
+  ].filter((sentence) => sentence !== false);
+}
+
+function Lede(props: LedeProps) {
+  const { cluster, troubles, past } = props;
+  const [health, headline] = headlineOf(props);
+  const since = useSince();
+  const sentences = [...sentencesOf(props, headline), ...(useCatalog().filtered ? [t.filtered] : [])].join(" ");
+  const summary = () => [
+    `${datacenter.value}, ${timeText(Date.now(), "exact")}: ${headline}`,
+    sentences,
+    needsAttention(cluster) && `- ${clusterDetails(cluster, past?.changes)}`,
+    ...troubles.map((trouble) => summaryLine(trouble, since(datedBy(trouble)))),
+    location.href,
+  ];
+  const copy = { label: t.copySummary, icon: "copy", run: () => copyText(summary().filter(Boolean).join("\n")) };
+  useCommands([copy]);
   return (
     <div class={`lede ${health}`}>
       <Mark health={health} />
       <div class="grow">
         <h1>{headline}</h1>
-        <p>
-          {failing.map(({ name, instances }) => (
-            <span key={name}>
-              <b>{visible(name)}</b> {t.answersWith(instances.filter(answers).length, instances.length)}{" "}
-            </span>
-          ))}
-          {calm >= minute && t.calmFor(durationText(calm))}
-          {failing.length === 0 && tolerance !== undefined && t.canLose(tolerance)}
-        </p>
+        <p>{sentences}</p>
       </div>
       {health !== "ok" && (
         <CommandButton class="no-phone" command={copy}>
@@ -115,9 +169,11 @@ function Tiles({ services }: { services: readonly Service[] }) {
   );
   const legend = (
     <>
-      <span class="faint small grow">{figure(services.length)}</span>
+      <span class="faint small grow">
+        {figure(services.length)} {contact.value.kind === "leaderless" && t.lastKnown}
+      </span>
       <span class="row small faint no-phone legend">
-        {(["ok", "warn", "crit", "maint"] as const).map((health) => (
+        {(["ok", "warn", "crit", "starting", "maint"] as const).map((health) => (
           <span key={health}>
             <Icon class="pip" name={`p-${health}`} /> {healthWords[health]}
           </span>
@@ -129,15 +185,14 @@ function Tiles({ services }: { services: readonly Service[] }) {
     <Card title={t.everyService} beside={legend}>
       <div class="tiles" ref={grid} onPointerLeave={sortAnew}>
         {rows.map((service) => (
-          <a
-            key={service.name}
-            class={`tile ${service.health === "crit" ? "bad" : isTroubled(service) ? "meh" : ""}`}
-            href={hrefOf(service)}
-          >
+          <a key={service.name} class={`tile ${service.health}`} href={hrefOf(service)}>
             <span class="cut" title={visible(service.name)}>
               {visible(service.name)}
             </span>
-            <Pips service={service} />
+            <span class="row wrap">
+              <Pips service={service} />
+              {service.health !== "ok" && <small>{healthWords[service.health]}</small>}
+            </span>
           </a>
         ))}
         {rows.length < services.length && (

@@ -1,4 +1,5 @@
 import { useRef, useState } from "preact/hooks";
+import type { ClusterHealth } from "../../rules/cluster.ts";
 import { features } from "../base/agent.ts";
 import { useRowCommands } from "../base/commands.ts";
 import { href } from "../base/router.ts";
@@ -6,8 +7,10 @@ import { durationText, now, timeText } from "../base/time.ts";
 import { visible } from "../base/words.ts";
 import { hrefOf } from "../catalog/catalog.ts";
 import { Since } from "../catalog/health.tsx";
+import { healthyOf } from "../catalog/model.ts";
 import { useSince } from "../catalog/past.ts";
 import { commandsOf, maintenance, removal, rerun } from "../catalog/repairs.tsx";
+import { clusterMarks } from "../catalog/servers.ts";
 import { t as common } from "../catalog/words.ts";
 import { CommandButton, healthWords, Mark, Menu } from "../parts/parts.ts";
 import { isTouched, useSteady, useStepping } from "../parts/steady.ts";
@@ -17,7 +20,13 @@ import { t } from "./words.ts";
 const troublesMax = 8;
 const carriedMax = 3;
 
-export function Todo({ troubles }: { troubles: readonly Trouble[] }) {
+interface TodoProps {
+  readonly troubles: readonly Trouble[];
+  /** Set if the servers need attention, which comes before all else. */
+  readonly servers: { readonly cluster: ClusterHealth; readonly details: string } | undefined;
+}
+
+export function Todo({ troubles, servers }: TodoProps) {
   const list = useRef<HTMLUListElement>(null);
   const { rows, sortAnew } = useSteady(
     troubles,
@@ -28,6 +37,7 @@ export function Todo({ troubles }: { troubles: readonly Trouble[] }) {
   return (
     <section class="card" aria-label={t.attention}>
       <ul class="todo" ref={list} onPointerLeave={sortAnew}>
+        {servers && <ServersItem {...servers} />}
         {rows.slice(0, troublesMax).map((trouble) => (
           <Item key={trouble.key} trouble={trouble} />
         ))}
@@ -43,11 +53,39 @@ export function Todo({ troubles }: { troubles: readonly Trouble[] }) {
   );
 }
 
-function extentOf({ subject, instances }: Trouble): string {
-  if (subject.kind === "service") return t.extent(instances.length, subject.instances.length);
-  const names = [...new Set(instances.map(({ name }) => name))];
-  return names.length === 0 ? "" : t.carries(common.list(names.slice(0, carriedMax).map(visible), names.length - carriedMax));
+function ServersItem({ cluster, details }: NonNullable<TodoProps["servers"]>) {
+  return (
+    <li>
+      <Mark health={clusterMarks[cluster.state]} spoken />
+      <div class="what wide">
+        <div class="who">
+          <a href={href(["cluster"])}>{cluster.state === "leaderless" ? t.restoreQuorum : t.restoreServer}</a>
+        </div>
+        <div class="why">{details}</div>
+      </div>
+      <div class="acts">
+        <a class="btn tiny" href={href(["cluster"])}>
+          {cluster.state === "leaderless" ? t.recover : t.showServers}
+        </a>
+      </div>
+    </li>
+  );
 }
+
+const stateOf = ({ subject, machine, health }: Trouble): string =>
+  subject === machine && machine.agent === "lost" ? common.lost : healthWords[health];
+
+function extentOf({ subject, health, instances, carried = [] }: Trouble): string {
+  if (subject.kind === "service")
+    return health === "warn"
+      ? t.extent(instances.length, subject.instances.length)
+      : t.healthyOf(healthyOf(subject), subject.instances.length);
+  const names = carried.slice(0, carriedMax).map(({ name, health }) => visible(name) + (health === "down" ? t.downNote : ""));
+  return names.length === 0 ? "" : t.carries(common.list(names, carried.length - carriedMax));
+}
+
+/** The subject whose state dates a trouble, or the checks that do. */
+export const datedBy = ({ subject, health, causes }: Trouble) => (health === "down" ? subject : causes);
 
 function outputOf({ causes: [check] }: Trouble): string {
   const text = check?.Output || check?.Notes || check?.Name || "";
@@ -57,10 +95,10 @@ function outputOf({ causes: [check] }: Trouble): string {
 
 /** One line of plain text, for a chat. */
 export function summaryLine(trouble: Trouble, since: number | undefined): string {
-  const { subject, machine, health } = trouble;
-  const state = [healthWords[health], since && common.since(timeText(since))].filter(Boolean).join(" ");
+  const { subject, machine } = trouble;
+  const state = [stateOf(trouble), since && common.since(timeText(since))].filter(Boolean).join(" ");
   const reason = machine?.agent === "lost" ? t.itsNode.join(visible(machine.name)) : outputOf(trouble);
-  return `- ${[visible(subject.name), extentOf(trouble), state].filter(Boolean).join(", ")}: ${reason}`;
+  return `- ${[visible(subject.name), state, extentOf(trouble)].filter(Boolean).join(", ")}: ${reason}`;
 }
 
 function Item({ trouble }: { trouble: Trouble }) {
@@ -79,6 +117,7 @@ function Item({ trouble }: { trouble: Trouble }) {
           <a class="cut" href={hrefOf(subject)}>
             {visible(subject.name)}
           </a>
+          <span class={`word ${health}`}>{stateOf(trouble)}</span>
           <span class="cut">{extentOf(trouble)}</span>
         </div>
         {!lost && <div class="why cut mono">{outputOf(trouble)}</div>}
@@ -101,7 +140,7 @@ function Item({ trouble }: { trouble: Trouble }) {
         <CommandButton class="tiny" busy={common.running} command={rerun(target)}>
           {t.runCheck}
         </CommandButton>
-        {health === "crit" && (
+        {health !== "warn" && (
           <CommandButton class="tiny" command={maintain}>
             {maintain?.short}
           </CommandButton>
@@ -119,7 +158,7 @@ function Item({ trouble }: { trouble: Trouble }) {
 
 /** Without the change history, the page knows only when it first saw the trouble. */
 function Age({ trouble }: { trouble: Trouble }) {
-  const since = useSince()(trouble.causes);
+  const since = useSince()(datedBy(trouble));
   const [seenAt] = useState(Date.now);
   if (since === undefined && features.value.since !== false) return <div class="since" />;
   return (

@@ -20,6 +20,8 @@ export interface Trouble {
   readonly subject: Service | Node;
   /** The node, if a check of the machine is the cause. */
   readonly machine?: Node;
+  /** The services on that node, worst first. */
+  readonly carried?: readonly Service[];
   readonly instances: readonly Instance[];
   readonly causes: readonly Check[];
 }
@@ -28,17 +30,36 @@ export interface Trouble {
 export function troublesOf({ nodes, services }: Catalog): Trouble[] {
   const byName = new Map(services.map((service) => [service.name, service]));
   const ofServices = services.filter(isTroubled).flatMap((subject): Trouble[] => {
-    const own = subject.instances.filter((one) => isTroubled(one) && one.health !== rate(one.node.machineChecks));
-    const health = own[0]?.health;
-    const instances = own.filter((one) => one.health === health);
-    return health ? [{ key: `service ${subject.name}`, health, subject, instances, causes: instances.flatMap(causesOf) }] : [];
+    const troubled = subject.instances.filter(isTroubled);
+    let own = troubled.filter((one) => one.health !== rate(one.node.machineChecks));
+    // No single node's row can tell that several nodes together took the service down.
+    if (own.length === 0 && subject.health === "down" && troubled.some(({ node }) => node !== troubled[0]!.node)) own = troubled;
+    const instances = own.filter((one) => one.health === own[0]!.health);
+    const health = own[0]?.health === "crit" ? subject.health : "warn";
+    return own.length > 0
+      ? [{ key: `service ${subject.name}`, health, subject, instances, causes: instances.flatMap(causesOf) }]
+      : [];
   });
   const ofMachines = nodes.filter(isTroubled).map((machine): Trouble => {
-    const { instances, machineChecks } = machine;
-    const health = rate(machineChecks);
-    const only = instances.length === 1 ? byName.get(instances[0]!.name) : undefined;
-    const causes = machineChecks.filter((check) => healthOf(check) === health);
-    return { key: `node ${machine.name}`, health, subject: only ?? machine, machine, instances, causes };
+    const own = rate(machine.machineChecks);
+    const carried = [...new Set(machine.instances.map(({ name }) => byName.get(name)!))].sort(worstFirst);
+    const only = machine.instances.length === 1 && !machine.isServer ? carried[0] : undefined;
+    const health = own === "crit" && only && isTroubled(only) ? only.health : own;
+    const causes = machine.machineChecks.filter((check) => healthOf(check) === own);
+    return {
+      key: `node ${machine.name}`,
+      health,
+      subject: only ?? machine,
+      machine,
+      carried,
+      instances: machine.instances,
+      causes,
+    };
   });
-  return [...ofServices, ...ofMachines.filter(isTroubled)].sort((a, b) => severity[b.health] - severity[a.health]);
+  // A node that took a service down ranks right after the services that are down.
+  const rank = ({ health, carried }: Trouble) =>
+    severity[health] + (health === "crit" && carried?.[0]?.health === "down" ? 0.5 : 0);
+  return [...ofServices, ...ofMachines.filter(isTroubled)].sort((a, b) => rank(b) - rank(a));
 }
+
+const worstFirst = (a: Service, b: Service): number => severity[b.health] - severity[a.health];

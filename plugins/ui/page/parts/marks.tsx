@@ -1,12 +1,22 @@
+import type { CheckState, ServiceState } from "../../rules/health.ts";
 import { timeText } from "../base/time.ts";
 import { words } from "../base/words.ts";
 
 /** The names are those of the style sheet's classes. */
-export type Health = "crit" | "warn" | "maint" | "lost" | "ok";
+export type Health = CheckState | ServiceState | "lost";
 
 export const healthWords = words<Record<Health, string>>(
-  { crit: "Critical", warn: "Warning", maint: "Maintenance", lost: "Unknown", ok: "Passing" },
-  { crit: "故障", warn: "警告", maint: "维护中", lost: "未知", ok: "正常" },
+  {
+    down: "Down",
+    crit: "Critical",
+    degraded: "Degraded",
+    warn: "Warning",
+    starting: "Starting",
+    maint: "Maintenance",
+    lost: "Unknown",
+    ok: "Passing",
+  },
+  { down: "不可用", crit: "故障", degraded: "降级", warn: "警告", starting: "启动中", maint: "维护中", lost: "未知", ok: "正常" },
 );
 
 /** `name` is the ID of a symbol in style/sprite.svg. */

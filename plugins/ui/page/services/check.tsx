@@ -1,3 +1,4 @@
+import { awaitsResult } from "../../rules/health.ts";
 import { useLive } from "../base/live.ts";
 import { durationText, now } from "../base/time.ts";
 import { shellWord, visible } from "../base/words.ts";
@@ -42,7 +43,7 @@ export function CheckCard(props: { check: Check; instance: Instance; asks: boole
         </div>
       </div>
     );
-  // A check that fails from its start keeps its status, so its output reaches the catalog late.
+  // Older agents send the output of a check that fails from its start to the catalog late.
   const output = check.Output || runs?.Output || "";
   const [first, ...rest] = output.replace(/^(HTTP .*?) Output: /, "$1\n").split("\n");
   return (
@@ -69,6 +70,7 @@ export function CheckCard(props: { check: Check; instance: Instance; asks: boole
           {["", ...rest].join("\n")}
         </pre>
       )}
+      {!output && awaitsResult(check) && <p class="small dim">{t.noResult}</p>}
       {check.Notes && <p class="small dim">{check.Notes}</p>}
       {runs && <Schedule {...runs} />}
     </div>

@@ -12,14 +12,15 @@ import { t } from "./words.ts";
 const leadUpMax = 6;
 const historyMax = 50;
 
-/** Newest first. The changes of checks are at hand already, so only the others are asked for. */
+/** Newest first. The other changes are at hand already, so only those of keys are asked for. */
 function useStories({ changes }: Past): readonly Story[] | undefined {
-  const others = useChanges("service,key")?.changes;
+  const others = useChanges("key")?.changes;
   return useMemo(() => others && storiesOf([...changes, ...others].sort((a, b) => a.Index - b.Index)), [changes, others]);
 }
 
 /** True for the service itself, and for a key that has its name as a segment. */
-function isAbout({ subject, name }: Story, service: Service): boolean {
+function isAbout({ subject, name, consequences }: Story, service: Service): boolean {
+  if (consequences.some((one) => isAbout(one, service))) return true;
   return subject === "key" ? `/${name}/`.includes(`/${service.name}/`) : subject === "service" && name === service.name;
 }
 

@@ -6,10 +6,10 @@ import { durationText, now } from "../base/time.ts";
 import { figure } from "../base/words.ts";
 import { DetailHead } from "../catalog/detail.tsx";
 import { Since, Tags } from "../catalog/health.tsx";
-import { answers, type Catalog, causesOf, countOf, isTroubled, keyOn, type Service } from "../catalog/model.ts";
+import { answers, type Catalog, causeOf, countOf, isTroubled, keyOn, type Service } from "../catalog/model.ts";
 import { usePast, useSince } from "../catalog/past.ts";
 import { t as common } from "../catalog/words.ts";
-import { Icon, Tabs, Undos } from "../parts/parts.ts";
+import { healthWords, Icon, Tabs, Undos } from "../parts/parts.ts";
 import { Aside, Json, Metadata } from "./aside.tsx";
 import { History, LeadUp } from "./history.tsx";
 import { Instances } from "./instances.tsx";
@@ -25,7 +25,7 @@ function readPlace(): { tab: string; chosen?: string } {
 
 export function ServicePage({ service, catalog }: { service: Service; catalog: Catalog }) {
   const past = usePast(catalog);
-  const since = useSince()(causesOf(service));
+  const since = useSince()(service);
   const place = readPlace();
   const labels = {
     "": `${common.instances} ${figure(service.instances.length)}`,
@@ -65,10 +65,12 @@ export function ServicePage({ service, catalog }: { service: Service; catalog: C
 
 function Verdict({ service: { instances, health }, since }: { service: Service; since: number | undefined }) {
   if (health === "ok" || health === "lost") return <p class="dim verdict">{t.allPass(instances.length)}</p>;
+  const cause = causeOf(health) as keyof typeof t.states;
   const answering = instances.filter(answers).length;
   return (
     <p class="dim verdict">
-      {t.affected(countOf(instances, health), instances.length, t.states[health], since !== undefined)}
+      {cause !== health && <b>{t.verdict(healthWords[health])}</b>}
+      {t.affected(countOf(instances, cause), instances.length, t.states[cause], since !== undefined)}
       {since !== undefined && (
         <>
           <b>

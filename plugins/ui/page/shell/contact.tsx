@@ -1,10 +1,11 @@
 import type { ComponentChildren } from "preact";
 import { contact, ownVersion, self, tryNow } from "../base/agent.ts";
-import { useLive } from "../base/live.ts";
-import { atHome, datacenter, href } from "../base/router.ts";
+import { datacenter, href, route } from "../base/router.ts";
 import { settings } from "../base/settings.ts";
 import { durationText, now, timeText } from "../base/time.ts";
 import { visible } from "../base/words.ts";
+import { useCluster } from "../catalog/members.ts";
+import { clusterDetails } from "../catalog/servers.ts";
 import { Button, type Health, Mark } from "../parts/parts.ts";
 import { switchLanguage, t } from "./words.ts";
 
@@ -37,7 +38,8 @@ export function ContactBanner() {
     case "unreachable":
       return <Banner health="crit" title={t.noServer(datacenter.value)} text={state.reason} />;
     case "leaderless":
-      return <Leaderless />;
+      // These two pages have it as their headline.
+      return ["overview", "cluster"].includes(route.value.page) ? null : <Leaderless />;
     case "lost":
       return (
         <Banner
@@ -53,14 +55,9 @@ export function ContactBanner() {
   }
 }
 
-/** The catalog does not change without a leader, so only gossip knows which servers are alive. */
 function Leaderless() {
-  const voters = useLive<string[]>("status/peers").data?.length;
-  const members = useLive<{ Status: number; Tags: { role?: string } }[]>(atHome.value ? "agent/members" : undefined).data;
-  const alive = members?.filter(({ Status, Tags }) => Status === 1 && Tags.role === "consul").length;
-  const quorum = voters && alive ? t.quorum(alive, voters, Math.floor(voters / 2) + 1) : "";
   return (
-    <Banner health="warn" title={t.noLeader} text={`${t.readingWorks} ${quorum}`}>
+    <Banner health="crit" title={t.noLeader} text={`${t.readingWorks} ${clusterDetails(useCluster())}`}>
       <a class="btn tiny" href={href(["cluster"])}>
         {t.recover}
       </a>

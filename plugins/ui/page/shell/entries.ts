@@ -6,7 +6,7 @@ import { settings } from "../base/settings.ts";
 import { timeText } from "../base/time.ts";
 import { visible } from "../base/words.ts";
 import { hrefOf, useCatalog } from "../catalog/catalog.ts";
-import { causesOf, isTroubled, type Node, type Service } from "../catalog/model.ts";
+import { causeOf, isTroubled, type Node, type Service } from "../catalog/model.ts";
 import { useSince } from "../catalog/past.ts";
 import { dnsName, maintenance, removal, rerun } from "../catalog/repairs.tsx";
 import { t as common } from "../catalog/words.ts";
@@ -54,7 +54,7 @@ export function useEntries(text: string, offered: readonly Command[]): { word: s
   if (only === "/") return { word, actions: [], places: keyPlaces(keys, matches, limit) };
   if (text.trim() === "") {
     const failing = [...services, ...nodes]
-      .filter(({ health }) => health === "crit")
+      .filter(({ health }) => causeOf(health) === "crit")
       .slice(0, limit)
       .map(placeOf);
     const places = unique<Place>([...failing, ...recentPlaces()], (place) => place.href);
@@ -91,7 +91,7 @@ function usePlaces(): (subject: Service | Node) => Place {
   const sinceOf = useSince();
   return (subject) => {
     const { kind, name, health } = subject;
-    const since = sinceOf(causesOf(subject));
+    const since = sinceOf(subject);
     const note =
       health === "ok"
         ? common[kind].toLowerCase()

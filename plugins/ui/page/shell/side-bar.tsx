@@ -16,9 +16,15 @@ const linkTo = (page: string) => ({
   "aria-current": route.value.page === page ? ("page" as const) : undefined,
 });
 
-function useFailing(): (page: string) => number {
+const alarming = ["down", "crit", "degraded"] as const;
+
+/** Returns a function that gives the alarming states on a page with their counts, worst first. */
+function useFailing() {
   const { data } = useCatalog();
-  return (page) => (data && (page === "services" || page === "nodes") ? countOf(data[page], "crit") : 0);
+  return (page: string) =>
+    alarming
+      .map((health) => ({ health, count: data && (page === "services" || page === "nodes") ? countOf(data[page], health) : 0 }))
+      .filter(({ count }) => count > 0);
 }
 
 export function SideBar() {
@@ -43,12 +49,12 @@ export function SideBar() {
           <a key={page} {...linkTo(page)}>
             <Icon name={page} />
             {pageNames[page]}
-            {failing(page) > 0 && (
-              <span class="n crit">
-                <Mark health="crit" spoken />
-                {failing(page)}
+            {failing(page).map(({ health, count }) => (
+              <span key={health} class={`n ${health}`}>
+                <Mark health={health} spoken />
+                {count}
               </span>
-            )}
+            ))}
           </a>
         ))}
       </nav>
@@ -92,7 +98,7 @@ export function Dock() {
         <a key={page} {...linkTo(page)}>
           <Icon name={page} />
           {page === "kv" ? t.keys : pageNames[page]}
-          {failing(page) > 0 && <Mark health="crit" spoken />}
+          {failing(page)[0] && <Mark health={failing(page)[0]!.health} spoken />}
         </a>
       ))}
       <Menu

@@ -1,9 +1,12 @@
 /** The browser's tab: its title and icon, the places that it has shown, and spoken news. */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { contact } from "../base/agent.ts";
 import { assetUrl } from "../base/base.ts";
 import { route } from "../base/router.ts";
 import { visible } from "../base/words.ts";
 import { useCatalog } from "../catalog/catalog.ts";
+import { countOf } from "../catalog/model.ts";
+import { healthWords } from "../parts/parts.ts";
 import { pageNames, t } from "./words.ts";
 
 const recentMax = 5;
@@ -16,15 +19,22 @@ export const recentPlaces = () => visited.slice(1);
 export function Tab() {
   const { page, rest, datacenter } = route.value;
   const { data } = useCatalog();
-  const failing = data?.services.filter(({ health }) => health === "crit").map(({ name }) => name);
+  const failing = data?.services
+    .filter(({ health }) => health === "down" || health === "degraded")
+    .map(({ name, health }) => `${visible(name)} ${healthWords[health].toLowerCase()}`);
   const label = visible(rest.join("/")) || (pageNames[page] ?? page);
   const count = failing?.length ?? 0;
+  const states = (["down", "degraded"] as const).filter((health) => data && countOf(data.services, health) > 0);
+  const { kind } = contact.value;
+  // In these states the counts are old.
+  const outage = (kind === "leaderless" || kind === "lost" || kind === "unreachable") && t[kind];
+  const alert =
+    outage || states.map((health) => `${countOf(data!.services, health)} ${healthWords[health].toLowerCase()}`).join(", ");
+  const icon = outage || states[0] === "down" ? "tab-failing" : alert ? "tab-degraded" : "tab";
   useLayoutEffect(() => {
-    document.title = `${count > 0 ? `(${count}) ` : ""}${label} · Proconsul`;
-    document.querySelector<HTMLLinkElement>("link[rel=icon]")!.href = assetUrl(
-      count > 0 ? "style/tab-failing.svg" : "style/tab.svg",
-    );
-  }, [label, count]);
+    document.title = `${alert && `(${alert}) `}${label} · Proconsul`;
+    document.querySelector<HTMLLinkElement>("link[rel=icon]")!.href = assetUrl(`style/${icon}.svg`);
+  }, [label, alert, icon]);
   useLayoutEffect(() => {
     const href = location.pathname + location.search;
     if (datacenter)
@@ -35,7 +45,7 @@ export function Tab() {
   const [news, setNews] = useState("");
   useLayoutEffect(() => {
     const fresh = failing?.filter((name) => known.current?.has(name) === false) ?? [];
-    if (fresh.length > 0) setNews(t.nowFailing(fresh.slice(0, announcedMax).map(visible).join(", ")));
+    if (fresh.length > 0) setNews(t.worsened(fresh.slice(0, announcedMax).join(", ")));
     else if (count !== known.current?.size) setNews("");
     known.current = failing && new Set(failing);
   }, [data]);

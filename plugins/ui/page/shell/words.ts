@@ -29,7 +29,7 @@ export const pageNames = words<Record<string, string>>(
 export const t = words(
   {
     other: { code: "zh", name: "中文" },
-    nowFailing: (names: string) => `Now failing: ${names}`,
+    worsened: (names: string) => `Health changed: ${names}`,
     skip: "Skip to content",
     datacenter: "Datacenter",
     find: "Search or do…",
@@ -48,9 +48,7 @@ export const t = words(
     nextAttempt: (span: string) => `Next attempt in ${span}.`,
     tryNow: "Try now",
     noLeader: "The cluster has no leader.",
-    readingWorks: "Reading works, writing waits.",
-    quorum: (alive: number, all: number, needed: number) =>
-      `${alive} of ${all} servers ${alive === 1 ? "answers" : "answer"}; ${needed} are needed.`,
+    readingWorks: "Writes fail, and health is shown as last known.",
     recover: "How to recover",
     follower: "The answer comes from a follower.",
     unheard: (age: string) => `It has not heard from the leader for ${age}.`,
@@ -61,7 +59,7 @@ export const t = words(
   },
   {
     other: { code: "en", name: "English" },
-    nowFailing: (names) => `新故障：${names}`,
+    worsened: (names) => `健康状况变化：${names}`,
     skip: "跳到正文",
     datacenter: "数据中心",
     find: "搜索或执行…",
@@ -80,8 +78,7 @@ export const t = words(
     nextAttempt: (span) => `${span}后重试。`,
     tryNow: "立即重试",
     noLeader: "集群没有领导者。",
-    readingWorks: "可以读取，写入需等待。",
-    quorum: (alive, all, needed) => `${all} 台服务器中 ${alive} 台响应，至少需要 ${needed} 台。`,
+    readingWorks: "无法写入，健康状况为最后已知状态。",
     recover: "如何恢复",
     follower: "响应来自跟随者。",
     unheard: (age) => `它已有 ${age}未收到领导者的消息。`,

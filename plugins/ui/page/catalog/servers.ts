@@ -1,0 +1,85 @@
+/** The words for the health of the servers, which the overview, Cluster and the banner share. */
+import type { ClusterHealth, Server } from "../../rules/cluster.ts";
+import { visible, words } from "../base/words.ts";
+import type { Health } from "../parts/parts.ts";
+import { gossipCheck } from "./model.ts";
+import type { Change } from "./spans.ts";
+import { t as common, spelled } from "./words.ts";
+
+const namedMax = 3;
+const servers = (count: number): string => `${spelled(count)} server${count === 1 ? "" : "s"}`;
+
+const t = words(
+  {
+    leaderless: () => "The cluster has no leader",
+    atRisk: () => "The cluster cannot lose another server",
+    degraded: (spare?: number) =>
+      `The cluster is degraded${spare ? ` and can lose ${spelled(spare)} more server${spare === 1 ? "" : "s"}` : ""}`,
+    single: () => "The cluster has a single server",
+    healthy: (spare = 0) => `The cluster is healthy and can lose ${servers(spare)}`,
+    unknown: () => "The health of the cluster is unknown",
+    failed: (names: string) => `Failed: ${names}.`,
+    unhealthy: (names: string) => `Not keeping up with the leader: ${names}.`,
+    reaped: (names: string, n: number) => `${names} failed and ${n === 1 ? "was" : "were"} removed.`,
+    removed: (names: string) => `No longer in the cluster: ${names}.`,
+    quorum: (alive: number, all: number, needed: number) =>
+      `${alive} of ${all} voters ${alive === 1 ? "is" : "are"} alive; the quorum is ${needed}.`,
+    nextFailure: "The next failure stops all writes.",
+    alone: "That suits development. It takes three to survive a failure.",
+  },
+  {
+    leaderless: () => "集群没有领导者",
+    atRisk: () => "集群无法再容忍服务器故障",
+    degraded: (spare) => `集群已降级${spare ? `，还可容忍 ${spare} 台服务器故障` : ""}`,
+    single: () => "集群只有一台服务器",
+    healthy: (spare) => `集群健康，可容忍 ${spare} 台服务器故障`,
+    unknown: () => "集群健康状况未知",
+    failed: (names) => `已失联：${names}。`,
+    unhealthy: (names) => `未跟上领导者：${names}。`,
+    reaped: (names) => `${names} 失联后已被移除。`,
+    removed: (names) => `已不在集群中：${names}。`,
+    quorum: (alive, all, needed) => `${all} 个投票者中 ${alive} 个在线，法定人数为 ${needed}。`,
+    nextFailure: "再有一台故障，所有写入都将停止。",
+    alone: "适合开发环境。容忍故障需要三台服务器。",
+  },
+);
+
+export const clusterMarks = {
+  leaderless: "down",
+  atRisk: "degraded",
+  degraded: "degraded",
+  single: "ok",
+  healthy: "ok",
+  unknown: "lost",
+} as const satisfies Record<ClusterHealth["state"], Health>;
+
+export const clusterHeadline = ({ state, tolerance }: ClusterHealth): string => t[state](tolerance);
+
+/** The sentences that explain the headline. `changes` tell which removed servers had failed. */
+export function clusterDetails(cluster: ClusterHealth, changes: readonly Change[] = []): string {
+  const { state, removed, voters, votersAlive, quorum } = cluster;
+  if (state === "single") return t.alone;
+  if (state === "healthy" || state === "unknown") return "";
+  const hadFailed = (name: string) =>
+    changes.findLast(
+      (change): change is Change & { Kind: "check" } =>
+        change.Kind === "check" && change.Before?.Node === name && change.Before.CheckID === gossipCheck,
+    )?.Before?.Status === "critical";
+  const named = (state: Server["state"]) => cluster.servers.filter((one) => one.state === state).map(({ Node }) => Node);
+  const say = (sentence: (names: string, n: number) => string, names: readonly string[]) =>
+    names.length > 0 && sentence(common.list(names.slice(0, namedMax).map(visible), names.length - namedMax), names.length);
+  const gone = state === "atRisk" ? removed : [];
+  return [
+    say(t.failed, named("failed")),
+    say(t.unhealthy, named("unhealthy")),
+    say(t.reaped, gone.filter(hadFailed)),
+    say(
+      t.removed,
+      gone.filter((name) => !hadFailed(name)),
+    ),
+    votersAlive > 0 && t.quorum(votersAlive, voters, quorum),
+    state === "atRisk" && t.nextFailure,
+  ]
+    .filter(Boolean)
+    .join(" ");
+}

@@ -1,0 +1,84 @@
+/** Chooses the lanes of the timeline and the length of its axis, and says how a trouble ended. */
+import { type Catalog, grouped, isTroubled, type Node, rate, type Service, severity, worst } from "../catalog/model.ts";
+import { joined, type Period, type Span } from "../catalog/spans.ts";
+import type { Health } from "../parts/parts.ts";
+
+export interface Lane {
+  readonly kind: "service" | "node";
+  readonly name: string;
+  /** Undefined if it has been removed. */
+  readonly subject: Service | Node | undefined;
+  /** The present health. */
+  readonly health: Health;
+  /** Those of its own checks, newest first. */
+  readonly spans: readonly Span[];
+}
+
+/** Passing services fill the timeline up to this many lanes. */
+const lanesMin = 5;
+
+/** Present troubles come first, then past ones, and mere starts last. */
+export function lanesOf({ services, nodes }: Catalog, spans: readonly Span[], start: number): Lane[] {
+  const newestFirst = spans.filter(({ to }) => to > start).sort((a, b) => b.from - a.from);
+  const byName = grouped(newestFirst, ({ check }) => (check.ServiceName ? `service ${check.ServiceName}` : `node ${check.Node}`));
+  const lanes = new Map<string, Lane>();
+  for (const [key, own] of byName) {
+    const { ServiceName, Node } = own[0]!.check;
+    lanes.set(key, {
+      kind: ServiceName ? "service" : "node",
+      name: ServiceName || Node,
+      subject: undefined,
+      health: "lost",
+      spans: own,
+    });
+  }
+  for (const subject of [...nodes, ...services]) {
+    const { kind, name } = subject;
+    const key = `${kind} ${name}`;
+    if (!lanes.has(key) && (kind === "node" || (subject.health !== "down" && lanes.size >= lanesMin))) continue;
+    const health = kind === "node" ? rate(subject.machineChecks) : subject.health;
+    lanes.set(key, { kind, name, subject, health, spans: byName.get(key) ?? [] });
+  }
+  const rank = (lane: Lane) =>
+    isTroubled(lane) ? severity[lane.health] : lane.spans.some(isTroubled) ? 2 : Number(lane.health !== "ok");
+  return [...lanes.values()].sort((a, b) => rank(b) - rank(a));
+}
+
+const fittingMinutes = [0.5, 1, 2, 3, 4, 8, 12, 16, 24, 40, 60, 120, 180, 240, 360, 480, 720, 1080, 1440];
+
+/** The shortest range, in milliseconds, that holds the lanes' spans, or else all that is known. */
+export function fittingRange(lanes: readonly Lane[], knownFrom: number, now: number): number {
+  const oldest = Math.min(...lanes.map(({ spans }) => spans.at(-1)?.from ?? Infinity));
+  const age = now - (oldest < Infinity ? oldest : knownFrom);
+  return 60_000 * (fittingMinutes.find((minutes) => minutes * 60_000 > age) ?? fittingMinutes.at(-1)!);
+}
+
+export interface Outcome extends Period {
+  /** "recovered" needs a check that passes again. The removal of a failing one is no recovery. */
+  readonly kind: "lasts" | "recovered" | "removed" | "started" | "ended";
+  /** The number of separate times that it was in trouble. */
+  readonly failures: number;
+}
+
+/** Tells the present state if it does not pass, or else the end of the latest trouble. */
+export function outcomeOf(periods: readonly Period[], spans: readonly Span[]): Outcome | undefined {
+  const last = periods.at(-1);
+  if (last === undefined) return undefined;
+  const troubled = periods.filter(isTroubled);
+  const troubles = joined(troubled);
+  const failures = troubles.length;
+  if (last.to === Infinity && last.health !== "ok") return { ...last, kind: "lasts", failures };
+  const trouble = troubles.at(-1);
+  if (trouble === undefined) {
+    const pause = periods.findLast(({ health }) => health !== "ok");
+    if (last.to < Infinity) return { ...last, kind: "removed", failures };
+    return pause
+      ? { ...pause, kind: pause.health === "starting" ? "started" : "ended", failures }
+      : { ...last, kind: "lasts", failures };
+  }
+  const health = worst(troubled.filter(({ from }) => from >= trouble.from).map(({ health }) => health));
+  const isRemoved = last.to < Infinity || spans.some((span) => span.isRemoved && span.to === trouble.to);
+  // Maintenance, or the removal of a failed node, also ends a trouble without a passing check.
+  const hasPassed = spans.some((span) => !span.isRemoved && span.to === trouble.to);
+  return { ...trouble, health, failures, kind: isRemoved ? "removed" : hasPassed ? "recovered" : "ended" };
+}

@@ -1,0 +1,124 @@
+/**
+ * The health of the servers, from Raft, autopilot and gossip. The catalog is no source, because it
+ * cannot change without a leader. An input that is missing or denied never counts as health.
+ */
+
+/** A server in /v1/operator/raft/configuration. */
+export interface Peer {
+  readonly ID: string;
+  readonly Node: string;
+  readonly Address: string;
+  readonly Leader: boolean;
+  readonly Voter: boolean;
+}
+
+/** An item of /v1/agent/members. */
+export interface Member {
+  readonly Name: string;
+  readonly Addr: string;
+  readonly Status: number;
+  readonly Tags: Readonly<Partial<Record<"role" | "dc" | "port" | "expect" | "build" | "proconsul", string>>>;
+}
+
+export const memberStatus = { alive: 1, failed: 4 };
+
+/** Autopilot's view of one server. */
+export interface Report {
+  readonly ID: string;
+  readonly Healthy: boolean;
+  readonly SerfStatus: string;
+  readonly Version: string;
+  readonly LastContact: string;
+  readonly LastTerm: number;
+  readonly LastIndex: number;
+  readonly StableSince: string;
+}
+
+/** The answer of /v1/operator/autopilot/health. */
+export interface Autopilot {
+  readonly FailureTolerance: number;
+  readonly Servers: readonly Report[] | null;
+}
+
+export interface Server extends Peer {
+  /** "unhealthy" is alive in gossip, but lags behind the leader or does not answer it. */
+  readonly state: "alive" | "unhealthy" | "failed" | "unknown";
+  readonly report: Report | undefined;
+}
+
+export interface ClusterHealth {
+  /**
+   * - "leaderless": nothing can be written.
+   * - "atRisk": the next failure of a voter loses the quorum.
+   * - "degraded": a server has failed or is unhealthy, and another one may fail.
+   * - "single": there is one server, and no sign that there should be more.
+   */
+  readonly state: "leaderless" | "atRisk" | "degraded" | "single" | "healthy" | "unknown";
+  readonly servers: readonly Server[];
+  readonly leader: Server | undefined;
+  readonly voters: number;
+  readonly votersAlive: number;
+  readonly quorum: number;
+  /** The number of further voters that may fail. Undefined if it is unknown. */
+  readonly tolerance: number | undefined;
+  /** The names of servers that gossip remembers as gone, and that Raft no longer lists. */
+  readonly removed: readonly string[];
+}
+
+export interface ClusterAnswers {
+  /** Undefined if they are unknown, and empty before the first election. */
+  readonly peers: readonly Peer[] | undefined;
+  readonly autopilot?: Autopilot | undefined;
+  readonly members?: readonly Member[] | undefined;
+}
+
+export function clusterHealth({ peers, autopilot, members = [] }: ClusterAnswers): ClusterHealth {
+  // Only a leader runs autopilot, so without one its reports are old.
+  const reports = (peers?.some(({ Leader }) => Leader) && autopilot?.Servers) || [];
+  const gossiping = members.filter(({ Tags }) => Tags.role === "consul");
+  const servers = (peers ?? []).map((peer): Server => {
+    const report = reports.find(({ ID }) => ID === peer.ID);
+    const member = gossiping.find(({ Name }) => Name === peer.Node);
+    return { ...peer, report, state: serverState(report, member) };
+  });
+  const leader = servers.find(({ Leader }) => Leader);
+  const voters = servers.filter(({ Voter }) => Voter);
+  const quorum = Math.floor(voters.length / 2) + 1;
+  // Gossip can show that no failure is tolerated, but only autopilot can show that one is.
+  const atMost = Math.max(0, voters.filter((server) => !isImpaired(server)).length - quorum);
+  const reported = reports.length > 0 ? Math.min(atMost, autopilot!.FailureTolerance) : undefined;
+  const tolerance = leader && (atMost === 0 ? 0 : reported);
+  const removed = gossiping
+    .filter(({ Name, Status }) => Status !== memberStatus.alive && !servers.some(({ Node }) => Node === Name))
+    .map(({ Name }) => Name);
+  const stateOf = (): ClusterHealth["state"] => {
+    if (peers === undefined) return "unknown";
+    if (leader === undefined) return "leaderless";
+    if (servers.length === 1 && removed.length === 0 && !gossiping.some(({ Tags }) => Number(Tags.expect) > 1)) return "single";
+    if (tolerance === 0) return "atRisk";
+    if (servers.some(isImpaired)) return "degraded";
+    return tolerance === undefined ? "unknown" : "healthy";
+  };
+  const votersAlive = voters.filter(({ state }) => state === "alive").length;
+  return { state: stateOf(), servers, leader, voters: voters.length, votersAlive, quorum, tolerance, removed };
+}
+
+const isImpaired = ({ state }: Server): boolean => state === "failed" || state === "unhealthy";
+
+/** ACLs may hide a member, so one that gossip does not list is unknown, and has not failed. */
+function serverState(report: Report | undefined, member: Member | undefined): Server["state"] {
+  if (member && member.Status !== memberStatus.alive) return "failed";
+  if (report) return report.Healthy ? "alive" : report.SerfStatus === "alive" ? "unhealthy" : "failed";
+  return member ? "alive" : "unknown";
+}
+
+/** The voters as /v1/status/peers and /v1/status/leader tell them, which need no permission. */
+export function peersOf(addresses: readonly string[], leader: string, members: readonly Member[] = []): Peer[] {
+  return addresses.map((Address) => {
+    const member = members.find(({ Addr, Tags }) => `${Addr}:${Tags.port}` === Address.replace(/[[\]]/g, ""));
+    return { ID: Address, Node: member?.Name ?? Address, Address, Leader: Address === leader, Voter: true };
+  });
+}
+
+export const failedMembers = (members: readonly Member[]): string[] =>
+  members.filter(({ Status }) => Status === memberStatus.failed).map(({ Name }) => Name);
