@@ -64,6 +64,7 @@ const layers = {
     ["adapters/compose"],
     ["adapters/compose/cluster"],
     ["adapters/node", "adapters/node/launcher", "adapters/bun", "adapters/deno", "adapters/web"],
+    ["adapters/playground/cluster"],
     ["adapters/playground/shell", "adapters/mesh"],
     ["adapters/playground/page"],
     ["adapters/edge", "adapters/playground"],

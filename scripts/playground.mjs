@@ -1,74 +1,32 @@
-// Builds the playground into one static file, which also works from file://.
-// usage: playground.mjs [FILE]   (default: docs/playground.html)
-import { createHash } from "node:crypto";
-import { readFileSync, writeFileSync } from "node:fs";
-import { extname, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
-import { build } from "esbuild";
-import { page, pageEntries } from "./build-page.mjs";
-import { licences } from "./licences.mjs";
+// Builds the playground into docs/playground.html, and opens it in a browser.
+// usage: playground.mjs [FILE]     (with FILE: writes that file, and opens nothing)
+import { spawn } from "node:child_process";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import { parseArgs } from "node:util";
+import { installPackages } from "./setup/packages.mjs";
+import { findProgram, root, runScript } from "./setup/process.mjs";
 
-const file = process.argv[2] === undefined ? "docs/playground.html" : resolve(process.argv[2]);
-process.chdir(fileURLToPath(new URL("..", import.meta.url)));
+await runScript("playground", async () => {
+  const [given] = parseArgs({ allowPositionals: true }).positionals;
+  const file = resolve(given ?? join(root, "docs/playground.html"));
+  await installPackages({ dev: true });
+  process.chdir(root);
+  const { html } = await import("./build-playground.mjs");
+  mkdirSync(dirname(file), { recursive: true });
+  writeFileSync(file, html);
+  console.log(`${file}: ${Math.round(Buffer.byteLength(html) / 1000)} kB`);
+  if (given === undefined) open(pathToFileURL(file).href);
+});
 
-const playground = "adapters/playground";
-const mediaTypes = { ".css": "text/css", ".svg": "image/svg+xml", ".ts": "text/javascript" };
-const common = { bundle: true, minify: true, format: "esm", target: "es2023", write: false, logLevel: "warning" };
-
-/** The paths of all files that went into the page. */
-const sources = [];
-
-async function bundle(entry, options) {
-  if (entry.endsWith(".svg")) return readFileSync(entry, "utf8");
-  const { outputFiles, metafile } = await build({ ...common, entryPoints: [entry], metafile: true, ...options });
-  sources.push(...Object.keys(metafile.inputs));
-  return outputFiles[0].text;
+function open(url) {
+  const { BROWSER, DISPLAY, WAYLAND_DISPLAY } = process.env;
+  const name = BROWSER || (process.platform === "darwin" ? "open" : (DISPLAY || WAYLAND_DISPLAY) && "xdg-open");
+  const program = name && (name.includes("/") ? name : findProgram(name));
+  const advise = () => console.log(`No browser could be started. Open this address in one: ${url}`);
+  if (!program) return advise();
+  console.log(`Opening ${url}`);
+  // A browser that was not running yet would keep this script waiting until it is closed.
+  spawn(program, [url], { detached: true, stdio: "ignore" }).on("error", advise).unref();
 }
-
-const json = (id, value) =>
-  `<script type="application/json" id="${id}">${JSON.stringify(value).replaceAll("<", "\\u003c")}</script>`;
-const hashOf = (script) => `'sha256-${createHash("sha256").update(script).digest("base64")}'`;
-
-const files = {};
-for (const entry of pageEntries().filter((name) => name !== "main.tsx")) {
-  const content = Buffer.from(await bundle(`${page}/${entry}`)).toString("base64");
-  files[entry.replace(/\.ts$/, ".js")] = `data:${mediaTypes[extname(entry)]};base64,${content}`;
-}
-
-const documentOf = ({ head, body, script }) => `<!doctype html>
-<html lang="en">
-<meta charset="utf-8">
-<meta name="viewport" content="width=device-width, initial-scale=1, interactive-widget=resizes-content">
-<title>Proconsul Playground</title>
-${head}
-<link rel="icon" href="${files["style/tab.svg"]}">
-<body>
-${readFileSync(`${page}/style/sprite.svg`, "utf8")}
-${body}
-<script type="module">${script}</script>
-`;
-
-const { "style/style.css": style, ...later } = files;
-const consoleScript = await bundle(`${page}/main.tsx`, { inject: [`${playground}/page/frame.ts`] });
-const consoleHtml = documentOf({
-  head: `<base href="http://localhost:8500/ui/"><link rel="stylesheet" href="${style}">`,
-  body: `${json("facts", { datacenter: "dc1", api: "../v1/", assets: "", files: later })}<div id="console"></div>`,
-  script: consoleScript,
-});
-
-const script = await bundle(`${playground}/playground.tsx`, {
-  inject: [`${playground}/buffer.ts`],
-  // The usual build tries `eval` once, which the policy reports.
-  alias: { "cbor-x/encode": "cbor-x/index-no-eval" },
-});
-const libraries = licences((path) => sources.some((source) => source.includes(`${path}/`)));
-const texts = json("console-html", consoleHtml) + json("licence-text", `${readFileSync("LICENSE", "utf8")}\n${libraries}`);
-// The frame inherits the policy. It lets no request leave the page.
-const policy = `default-src 'none'; script-src ${hashOf(script)} ${hashOf(consoleScript)}; style-src 'unsafe-inline' data:; img-src data:; worker-src data:; form-action 'none'`;
-const html = documentOf({
-  head: `<meta http-equiv="Content-Security-Policy" content="${policy}"><style>${await bundle(`${playground}/page/page.css`)}</style>`,
-  body: `<noscript>The playground needs JavaScript.</noscript><div id="playground"></div>${texts}`,
-  script,
-});
-writeFileSync(file, html);
-console.log(`${file}: ${Math.round(Buffer.byteLength(html) / 1000)} kB`);

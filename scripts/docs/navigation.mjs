@@ -35,6 +35,8 @@ export function navigation(files) {
   const sections = sidebar.filter(({ items }) => items.length > 0);
   const nav = [
     { text: "Tutorial", link: "/docs/tutorial" },
+    // A link with a target is left to the browser. VitePress has no such page among its own.
+    { text: "Playground", link: "/playground.html", target: "_self" },
     ...sections.slice(1).map((section) => ({ text: section.text, link: firstLink(section) })),
   ];
   return { nav, sidebar: sections };

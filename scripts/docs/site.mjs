@@ -30,6 +30,8 @@ await runScript("site", async () => {
       mkdirSync(dirname(join(source, path)), { recursive: true });
       writeFileSync(join(source, path), content);
     }
+    // VitePress copies the folder "public" into the site as it is.
+    run(node, ["scripts/playground.mjs", join(source, "public/playground.html")]);
     cpSync("scripts/docs/site", join(source, ".vitepress"), { recursive: true });
     cpSync("scripts/docs/markdown.mjs", join(source, ".vitepress/markdown.mjs"));
     const { description } = JSON.parse(readFileSync("package.json", "utf8"));

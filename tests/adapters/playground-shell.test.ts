@@ -1,28 +1,42 @@
-/** The playground's shell against a real agent. tests/targets has the page around it. */
-import { dnsInPage } from "../../adapters/playground/dns.ts";
-import { clientOver, loopbackFetch } from "../../adapters/playground/loopback.ts";
+/** The playground's shell against its cluster. tests/targets has the page around it. */
+import { type Cluster, startCluster } from "../../adapters/playground/cluster/cluster.ts";
+import { clientOver, loopbackFetch } from "../../adapters/playground/cluster/loopback.ts";
 import { Session } from "../../adapters/playground/page/session.ts";
 import { createFiles } from "../../adapters/playground/shell/files.ts";
-import { createClock } from "../../adapters/web/clock.ts";
+import { createClock } from "../../adapters/node-api/clock.ts";
 import { webCrypto } from "../../adapters/web/crypto.ts";
-import { createAgent } from "../../adapters/web/embed.ts";
 import { webHost } from "../../adapters/web/host.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { insist } from "../support/wait-limit.ts";
 
-async function inSession(act: (session: Session, requests: readonly RequestInit[]) => Promise<void>): Promise<void> {
+async function inSession(
+  act: (session: Session, requests: readonly RequestInit[], cluster: Cluster) => Promise<void>,
+): Promise<void> {
   const clock = createClock();
-  const dns = dnsInPage(clock);
-  const agent = await createAgent({ plugins: [dns.plugin] });
+  const cluster = await startCluster(clock);
   const requests: RequestInit[] = [];
   const httpClient = clientOver((url, init = {}) => {
     requests.push(init);
-    return loopbackFetch(agent)(url, init);
+    return loopbackFetch(cluster)(url, init);
   });
   const files = createFiles({ "two.txt": "a\nb\n" });
-  await act(new Session({ host: webHost, clock, crypto: webCrypto, files, httpClient, askDns: dns.ask }), requests).finally(
-    agent.stop,
-  );
+  const session = new Session({ host: webHost, clock, crypto: webCrypto, files, httpClient, cluster });
+  await act(session, requests, cluster).finally(() => cluster.stop());
 }
+
+/** The exit code and the output, without the cluster's events. */
+async function outcome(session: Session, line: string): Promise<{ code: number; output: string }> {
+  await session.run("clear");
+  const code = await session.run(line);
+  const printed = session.screen.value.filter(({ kind }) => kind === "output" || kind === "error");
+  return { code, output: printed.map(({ text }) => text).join("") };
+}
+
+const eventually = (session: Session, line: string, expected: RegExp) =>
+  insist(
+    () => outcome(session, line),
+    ({ output }) => expected.test(output),
+  );
 
 const kv = "localhost:8500/v1/kv";
 const scripts: readonly (readonly [line: string, code: number, output: RegExp])[] = [
@@ -42,24 +56,62 @@ const scripts: readonly (readonly [line: string, code: number, output: RegExp])[
   [`curl -f ${kv}/none`, 22, /404/],
   [`curl -Z ${kv}`, 1, /-Z is unknown/],
   ["curl 127.0.0.1:1", 1, /this page has only/],
-  [
-    "consul services register -name=db -port=5; dig @127.0.0.1 -p 8600 db.service.consul srv",
-    0,
-    /SRV +1 1 5 web.node.dc1.consul/,
-  ],
+  ["curl server-4:8500", 1, /no agent "server-4". It has server-1, /],
+  ["consul info -http-addr=leader:8500 | grep 'state ='", 0, /Leader/],
+  ["use server-2; curl localhost:8500/v1/agent/self; use client-1", 0, /"NodeName":"server-2"/],
+  ["dig @127.0.0.1 -p 8600 consul.service.consul srv", 0, /SRV +1 1 8300 server-2.node.dc1.consul/],
   ["dig none.service.consul", 0, /NXDOMAIN.*SOA +ns.consul/s],
-  ["dig +short -x 127.0.0.1", 0, /^web.node.dc1.consul.\n$/],
+  ["dig @server-3 +short -x 127.83.0.4", 0, /^client-1.node.dc1.consul.\n$/],
+  ["agents", 0, /^Agent +Address +State +Term .* Leader +\d+ +\d+ +no\n.*client-2 +127.83.0.5 +Client +- +- +no\n$/s],
+  ["kill", 1, /usage: kill AGENT/],
+  ["kill client-1 nobody || agents | grep client-1", 0, /no agent "nobody".* Client /s],
+  ["restart", 1, /no agent is stopped/],
 ];
 
 describe("the playground's shell", () => {
   it("runs the lines of tutorials, and names the mistakes in others", () =>
     inSession(async (session) => {
       for (const [line, code, output] of scripts) {
-        await session.run("clear");
-        assert.equal(await session.run(line), code, line);
-        const [, ...printed] = session.screen.value.map(({ text }) => text);
-        assert.match(printed.join(""), output);
+        const got = await outcome(session, line);
+        assert.equal(got.code, code, `${line}: ${got.output}`);
+        assert.match(got.output, output);
       }
+    }));
+
+  it("fails requests to a killed agent, also those under way, and restarts it with its services", () =>
+    inSession(async (session, requests, cluster) => {
+      await session.run("consul services register -name=db");
+      const asked = requests.length;
+      const waiting = outcome(session, `curl '${kv}/none?index=999999'`);
+      await insist(async () => requests.length > asked, Boolean);
+      await cluster.kill(["client-1"]);
+      assert.match((await waiting).output, /client-1 (was killed|is stopped)/);
+      for (const line of ["consul members", "dig db.service.consul"])
+        assert.match((await outcome(session, line)).output, /client-1 is stopped. Run "restart client-1"/);
+      await eventually(session, "consul members -http-addr=client-2:8500", /client-1 .* failed/);
+      assert.match((await outcome(session, "restart; curl localhost:8500/v1/agent/services")).output, /"db"/);
+      await eventually(session, "dig +short db.service.consul", /^127.83.0.4\n$/);
+    }));
+
+  it("restarts an agent that has left, but not twice at once", () =>
+    inSession(async (session, _, cluster) => {
+      assert.match((await outcome(session, "consul leave")).output, /Graceful leave complete/);
+      await eventually(session, "agents", /client-1 .* Stopped/);
+      const restarted = cluster.restart(["client-1"]);
+      await assert.rejects(cluster.restart(["client-1"]), /still starting/);
+      await restarted;
+      await eventually(session, "consul members -http-addr=client-2:8500", /client-1 .* alive/);
+    }));
+
+  it("keeps a client with its server in a partition, also over a restart", () =>
+    inSession(async (session) => {
+      await session.run("consul kv put a old");
+      await eventually(session, "consul kv get -stale -http-addr=server-1:8500 a", /old/);
+      await session.run("partition server-1 client-1; restart server-1");
+      await eventually(session, "consul kv put -http-addr=server-2:8500 a new", /Success/);
+      await eventually(session, "consul members", /server-1 .* alive .*server-2 .* failed/s);
+      await session.run("heal");
+      await eventually(session, "consul kv get -stale -http-addr=server-1:8500 a", /new/);
     }));
 
   it("passes tokens on", () =>
@@ -71,7 +123,7 @@ describe("the playground's shell", () => {
       );
     }));
 
-  it("completes programs, flags, keys, names and files", () =>
+  it("completes programs, flags, agents, keys, names and files", () =>
     inSession(async (session) => {
       await session.run("consul kv put 'app/a;b' 1");
       const lines = {
@@ -81,6 +133,8 @@ describe("the playground's shell", () => {
         "consul kv get app/": "a\\;b ",
         "dig c": "onsul.service.consul ",
         "curl -d @t": "wo.txt ",
+        "kill server-1 le": "ader ",
+        "dig @cl": "ient-",
         "consul k": "",
       };
       for (const [line, addition] of Object.entries(lines)) assert.equal(await session.complete(line), addition);

@@ -64,6 +64,13 @@ describe("the site of the documentation", needsChromium, () => {
       await search(page, "健康检查", ".zh-CN.html");
     }));
 
+  it("leads from its navigation to the playground, whose cluster elects a leader", () =>
+    visit(url("docs/tutorial.html"), {}, async (page) => {
+      await page.waitForFunction(() => "__vue_app__" in (document.querySelector("#app") ?? {}));
+      await page.getByRole("navigation", { name: "Main Navigation" }).getByRole("link", { name: "Playground" }).click();
+      await sees(page.getByRole("group", { name: "Agents" }), "Leader");
+    }));
+
   it("shows the files outside of docs/ to which a page links", () =>
     visit(url("docs/"), {}, async (page) => {
       await page.getByRole("main").getByRole("link", { name: "Architecture", exact: true }).click();

@@ -60,6 +60,23 @@ describe("createCluster", () => {
     }
   });
 
+  it("restarts killed members from their data, even if all were killed", async () => {
+    await using cluster = await createCluster({ clients: 1 });
+    const client = cluster.clients[0]!;
+    const members = [...cluster.servers, client];
+    const ids = members.map(({ nodeId }) => nodeId);
+    await client.local.registerService({ name: "web" });
+    await put(client, "kept");
+    await Promise.all(members.map((member) => member.kill()));
+    for (const member of members) await member.restart();
+    await becomes(async () => (await fetch(`${client.url}/v1/kv/a?raw`)).text(), "kept");
+    assert.deepEqual(Object.keys(await (await client.fetch("/v1/agent/services")).json()), ["web"]);
+    assert.deepEqual(
+      members.map(({ nodeId }) => nodeId),
+      ids,
+    );
+  });
+
   it("refuses a misspelt option, as createAgent does", async () => {
     await assert.rejects(createCluster({ server: 1 } as never), /createCluster has no option "server". It takes servers,/);
     await assert.rejects(createAgent({ datadir: "a" } as never), /createAgent has no option "datadir". It takes .*dataDir/);

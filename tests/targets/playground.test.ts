@@ -1,13 +1,14 @@
 /** The built playground, opened from a file in Chromium. */
 import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { pathToFileURL } from "node:url";
 import type { Page } from "playwright-core";
-import { accessible, closeBrowser, needsChromium, sees, visit } from "../console/support/browser.ts";
+import { accessible, closeBrowser, needsChromium, sees, tabTo, visit } from "../console/support/browser.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { root } from "../support/program.ts";
+import { root, run } from "../support/program.ts";
+import { insist } from "../support/wait-limit.ts";
 import { printFigures } from "./browser/figures.ts";
 
 const file = join(root, ".build/playground.html");
@@ -15,35 +16,54 @@ const url = pathToFileURL(file).href;
 
 const prompt = (page: Page) => page.getByRole("textbox", { name: "Command" });
 const consoleOf = (page: Page) => page.frameLocator("iframe").locator("body");
-const click = (page: Page, name: string) => page.getByRole("button", { name }).click();
+const click = (page: Page, name: string) => page.getByRole("button", { name }).first().click();
+const card = (page: Page, name: string) => page.getByRole("region", { name, exact: true });
+const connection = (page: Page) => page.getByRole("main").getByRole("status");
+
+/** The name and the term of the leader, as soon as there is exactly one. */
+async function leader(page: Page): Promise<{ name: string; term: number }> {
+  const [text = ""] = await insist(
+    () => page.locator("[data-role=Leader]").allTextContents(),
+    ({ length }) => length === 1,
+  );
+  return { name: /server-\d/.exec(text)![0], term: Number(/Term (\d+)/.exec(text)![1]) };
+}
 
 async function enter(page: Page, line: string): Promise<void> {
   await prompt(page).fill(line);
   await page.keyboard.press("Enter");
 }
 
-/** Waits for the end of the last command, and returns its output. */
+/** Waits for the end of the last command, and returns its output without the cluster's events. */
 async function output(page: Page): Promise<string> {
   await page.locator("[data-busy=false]").waitFor();
-  return (await page.locator("pre:nth-last-child(1 of [data-kind=command]) ~ pre").allTextContents()).join("").trim();
+  return (await page.locator("pre:nth-last-child(1 of [data-kind=command]) ~ pre:not([data-kind=event])").allTextContents())
+    .join("")
+    .trim();
 }
 
 const answer = (page: Page, line: string) => enter(page, line).then(() => output(page));
 const lesson = (page: Page, command: string) => click(page, command).then(() => output(page));
 
+/** Repeats a command, because a change takes a moment to reach every agent. */
+const lessonUntil = (page: Page, command: string, expected: RegExp) =>
+  insist(
+    () => lesson(page, command),
+    (text) => expected.test(text),
+  );
+
 async function discoverServices(page: Page): Promise<void> {
-  assert.match(await lesson(page, "cat web.hcl"), /web-2/);
+  assert.equal(await consoleOf(page).locator(".steps").count(), 0, "the web UI shows a second tour");
+  assert.match(await lesson(page, "cat web.hcl"), /ttl/);
   assert.equal(await answer(page, "consul validate agent.hcl web.hcl"), "Configuration is valid!");
-  assert.match(await lesson(page, "services register"), /Registered service: web/);
+  assert.match(await lesson(page, "services register web.hcl"), /Registered service: web/);
+  assert.match(await lesson(page, "client-2:8500 web.hcl"), /Registered service: web/);
   await sees(consoleOf(page), /^web$/);
   await accessible(page);
   await click(page, "Next");
-  assert.deepEqual((await lesson(page, "dig")).split("\n").sort(), ["10.0.0.1", "10.0.0.2"]);
-  assert.equal(JSON.parse(await lesson(page, "curl")).length, 2);
-  await click(page, "Next");
-  await lesson(page, "check/fail");
-  await consoleOf(page).locator(".head .crit").waitFor();
-  assert.equal(await lesson(page, "dig"), "10.0.0.1");
+  await lessonUntil(page, "dig", /^127.83.0.[45]\n127.83.0.[45]$/);
+  assert.equal(await lesson(page, "check/fail"), "");
+  await lessonUntil(page, "dig", /^127.83.0.4$/);
   assert.equal(await lesson(page, "check/pass"), "");
 }
 
@@ -59,16 +79,82 @@ async function shareKeys(page: Page): Promise<void> {
   await sees(page.getByRole("log"), "salve");
   await click(page, "Next");
   await click(page, "consul lock");
-  await sees(page.getByRole("log"), /^I lead/);
+  await sees(page.getByRole("log"), /^I hold it/);
   await sees(consoleOf(page), "jobs/report");
   await page.keyboard.press("Control+c");
   await output(page);
   assert.equal(await answer(page, "curl localhost:8500/v1/session/list"), "[]");
+}
+
+async function killLeader(page: Page): Promise<void> {
+  await click(page, "Next");
+  const first = await leader(page);
+  await lesson(page, "kill leader");
+  await sees(card(page, first.name), "Stopped");
+  const second = await leader(page);
+  assert.ok(second.term > first.term);
+  await sees(page.getByRole("log"), `${second.name} is elected leader in term ${second.term}.`);
+  assert.match(await lesson(page, "kv put"), /^Success/);
+  await sees(page.getByRole("log"), `${first.name} has failed.`);
+  assert.match(await lesson(page, "consul members"), new RegExp(`${first.name} .* failed`));
+  await accessible(page);
+  assert.equal(await lesson(page, "restart Run"), "");
+  await sees(card(page, first.name), "Follower");
+  await sees(card(page, first.name), `Term ${second.term}`);
+}
+
+async function loseMajority(page: Page): Promise<void> {
+  await click(page, "Next");
+  await lesson(page, "kill server-1 server-2");
+  await sees(connection(page), "1 of 3 servers");
+  assert.match(await lesson(page, "kv put"), /No cluster leader/);
+  assert.equal(await lesson(page, "kv get"), "still here");
+  await sees(consoleOf(page), /no leader/i);
+  await accessible(page);
+  assert.equal(await lesson(page, "restart Run"), "");
+  await leader(page);
+}
+
+async function partitionAndHeal(page: Page): Promise<void> {
+  await click(page, "Next");
+  const first = await leader(page);
+  await lesson(page, "partition leader");
+  await sees(connection(page), new RegExp(`${first.name}. Its side has 1 of 3 servers`));
+  assert.notEqual((await leader(page)).name, first.name);
+  assert.match(await lesson(page, "kv put"), /^Success/);
+  assert.equal(await lesson(page, "kv get"), "still here");
+  await sees(consoleOf(page), "still here");
+  await accessible(page);
+  await lesson(page, "heal Run");
+  await lessonUntil(page, "kv get", /^new$/);
+  await sees(consoleOf(page), /^new$/);
+}
+
+async function restoreSnapshot(page: Page): Promise<void> {
   await click(page, "Next");
   assert.match(await lesson(page, "snapshot save"), /^Saved and verified/);
   assert.match(await lesson(page, "kv delete"), /^Success/);
   assert.match(await lesson(page, "snapshot restore"), /^Restored/);
-  assert.equal(await answer(page, "consul kv get greeting"), "salve");
+  assert.equal(await answer(page, "consul kv get greeting"), "new");
+  await click(page, "Finish");
+}
+
+async function press(page: Page, button: string): Promise<void> {
+  await tabTo(page.getByRole("button", { name: button }));
+  await page.keyboard.press("Enter");
+}
+
+/** Runs the page's timers only at whole seconds, as a browser does in a hidden tab. */
+function throttleTimers(wakeUps: number): Promise<void> {
+  const real = window.setTimeout;
+  const late = (fire: () => void, delay = 0) => {
+    const now = performance.now();
+    return real(fire, Math.ceil((now + delay + 1) / 1000) * 1000 - now);
+  };
+  Object.assign(window, { setTimeout: late });
+  return new Promise<void>((resolve) => late(resolve, wakeUps * 1000)).then(
+    () => void Object.assign(window, { setTimeout: real }),
+  );
 }
 
 async function measure(page: Page): Promise<void> {
@@ -81,27 +167,78 @@ describe("the playground", () => {
   before(() => void execFileSync(process.execPath, [join(root, "scripts/playground.mjs"), file]));
   after(closeBrowser);
 
-  it("leads through the tour, with the web UI and the terminal at one agent", needsChromium, () =>
+  it("leads through the tour: services, keys and locks, then a failover, a lost majority and a partition", needsChromium, () =>
     visit(url, {}, async (page) => {
       await measure(page);
-      await discoverServices(page);
-      await shareKeys(page);
-      for (const name of ["Events", "Cluster", "Nodes"]) {
-        await consoleOf(page).getByRole("navigation").getByRole("link", { name }).click();
-        await sees(consoleOf(page).locator("[aria-current]"), name);
-      }
-      await page.evaluate(() => history.back());
-      await sees(consoleOf(page).locator("[aria-current]"), "Cluster");
+      for (const part of [discoverServices, shareKeys, killLeader, loseMajority, partitionAndHeal, restoreSnapshot])
+        await part(page);
       assert.match(await answer(page, "cat LICENSE"), /^MIT.*# buffer .*# ieee754 .*# preact .*Permission is hereby/s);
     }),
   );
 
-  it("completes, recalls and interrupts, also on a dark phone", needsChromium, () =>
+  it("opens every page of the web UI, and goes back", needsChromium, () =>
+    visit(url, {}, async (page) => {
+      const links = consoleOf(page).locator(".side .nav a");
+      await links.first().waitFor();
+      const addresses = await links.evaluateAll((all) => all.map((link) => link.getAttribute("href")));
+      const current = (address: unknown) => consoleOf(page).locator(`.side [aria-current][href="${address}"]`).waitFor();
+      for (const [place, address] of addresses.entries()) {
+        await links.nth(place).click();
+        await current(address);
+        await consoleOf(page).locator("main h1").first().waitFor({ state: "attached" });
+      }
+      await page.evaluate(() => history.back());
+      await current(addresses.at(-2));
+    }),
+  );
+
+  it("kills, restarts, partitions, heals and chooses agents by keyboard, and explains failing requests", needsChromium, () =>
+    visit(url, { theme: "dark" }, async (page) => {
+      await answer(page, "consul kv put kept yes");
+      await consoleOf(page).getByRole("navigation").getByRole("link", { name: "Nodes" }).click();
+      await page.getByRole("button", { name: "Hide tour" }).focus();
+      await press(page, "Kill client-1");
+      await sees(connection(page), "It is stopped");
+      await consoleOf(page).locator(".banner.crit").waitFor();
+      await accessible(page);
+      await page.keyboard.press("Enter"); // the button has kept the focus
+      await sees(consoleOf(page).locator(".foot"), "Live");
+      await press(page, "Partition client-1");
+      await sees(connection(page), "It reaches no server");
+      await accessible(page);
+      await page.keyboard.press("Enter");
+      await insist(
+        () => answer(page, "consul kv get kept"),
+        (text) => text === "yes",
+      );
+      await page.getByRole("radio", { name: "client-1" }).press("ArrowLeft");
+      await sees(consoleOf(page).locator(".foot"), "server-3");
+      await sees(consoleOf(page).locator("[aria-current]"), "Nodes");
+      assert.match(await answer(page, "curl localhost:8500/v1/agent/self"), /"NodeName":"server-3"/);
+      await Promise.all([page.waitForEvent("load"), click(page, "Start over")]);
+      assert.match(await answer(page, "consul kv get kept"), /No key exists/);
+    }),
+  );
+
+  it("has no election and no failed member when the browser slows its timers or freezes it", needsChromium, () =>
+    visit(url, {}, async (page) => {
+      const before = await leader(page);
+      await page.evaluate(throttleTimers, 4);
+      await page.evaluate(() => {
+        for (const end = performance.now() + 2500; performance.now() < end; );
+      });
+      assert.match(await answer(page, "sleep 1; consul kv put after pause"), /^Success/);
+      assert.deepEqual(await leader(page), before);
+      assert.deepEqual(await page.locator("[data-kind=event]").allTextContents(), []);
+    }),
+  );
+
+  it("completes, recalls, interrupts and breaks the cluster, also on a dark phone", needsChromium, () =>
     visit(url, { theme: "dark", screen: "narrowest" }, async (page) => {
       await prompt(page).fill("consul memb");
       await page.keyboard.press("Tab");
       await page.keyboard.press("Enter");
-      assert.match(await output(page), /demo +127.0.0.1:8301 +alive/);
+      assert.match(await output(page), /client-2 +127.83.0.5:8301 +alive/);
       await enter(page, "curl 'localhost:8500/v1/kv/a?index=9999'; echo too late");
       await page.keyboard.press("Control+c");
       assert.equal(await output(page), "^C");
@@ -110,25 +247,28 @@ describe("the playground", () => {
       assert.equal(await prompt(page).inputValue(), "consul members ");
       assert.match(await answer(page, "echo '<img src=x>'; nonsense"), /^<img src=x>\nnonsense: command not found/);
       await accessible(page);
-      await click(page, "Console");
+      await click(page, "Agents");
+      await click(page, "Kill server-1");
+      await click(page, "Partition server-2");
+      await sees(connection(page), "1 of 3 servers");
+      await accessible(page);
+      await click(page, "Web UI");
       await consoleOf(page).locator("h1").waitFor();
       await accessible(page);
     }),
   );
 
-  it("keeps data over a reload and from a second tab, until they are erased", needsChromium, () =>
-    visit(url, {}, async (page) => {
-      await answer(page, "consul kv put tab first");
-      const second = await page.context().newPage();
-      await second.goto(url);
-      await sees(second, "open in another tab");
-      assert.match(await answer(second, "consul kv put tab second"), /^Success/);
-      await second.close();
-      await page.reload();
-      assert.equal(await answer(page, "consul kv get tab"), "first");
-      await Promise.all([page.waitForEvent("load"), click(page, "Erase all")]);
-      await sees(page, "Data are kept");
-      assert.match(await answer(page, "consul kv get tab"), /No key exists/);
-    }),
-  );
+  it("is built by one command, which opens a browser or prints the address", async () => {
+    const built = join(root, "docs/playground.html");
+    const address = pathToFileURL(built).href;
+    for (const [browser, said] of [
+      ["true", "Opening"],
+      ["no-such-browser", "Open this address in one:"],
+    ] as const) {
+      rmSync(built, { force: true });
+      const { stdout, stderr } = await run("npm", ["run", "playground"], { cwd: root, env: { BROWSER: browser } });
+      assert.ok(stdout.includes(`${said} ${address}`), stdout + stderr);
+      assert.ok(readFileSync(built).equals(readFileSync(file)));
+    }
+  });
 });

@@ -5,9 +5,10 @@
 import type { Clock } from "../../../core/ports/mod.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { createClock } from "../../node-api/clock.ts";
+import { memoryStorage } from "../../shared/memory.ts";
 import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent, type Preset } from "../embed.ts";
 import { refuseUnknownOptions } from "../known-options.ts";
+import { type Override, override, tokens } from "../tokens.ts";
 import { MemoryNetwork, memoryPorts } from "./network.ts";
 
 /** Each member joins all others, so that all know each other at once. */
@@ -15,7 +16,11 @@ const membersMax = 50;
 const leaderWaitMax: Millis = 30_000;
 const leaderLookInterval: Millis = 5;
 
+/** An agent without a data directory would store neither its ID nor its services. */
+const dataDir = "(memory)";
+
 const settings = {
+  data_dir: dataDir,
   ports: { ...memoryPorts, serf_wan: -1 },
   performance: { raft_multiplier: 1 },
   gossip_lan: { gossip_interval: "50ms", probe_interval: "200ms", probe_timeout: "100ms" },
@@ -35,8 +40,13 @@ export interface CreateClusterOptions extends Pick<CreateAgentOptions, "config" 
 export interface ClusterMember extends AgentHandle {
   /** "server-1", "client-2". */
   readonly name: string;
-  /** Ends the agent for good without notifying the others, who find it failed. */
+  /** Ends the agent without notifying the others, who find it failed. Its data are kept. */
   kill(): Promise<void>;
+  /**
+   * Kills the agent if it runs, and starts it again from its data. `url`, `dns`, `store` and the
+   * other fields then belong to the new agent. A partition stays.
+   */
+  restart(): Promise<void>;
   /** Cuts this member and its `companions` off from all others. They still reach each other. */
   partition(...companions: readonly ClusterMember[]): void;
   /** Connects this member again to all that are not cut off. */
@@ -70,7 +80,7 @@ export async function createEmbeddedCluster(preset: Preset, options: CreateClust
     const message = `createCluster takes whole numbers: at least 1 server, and at most ${membersMax} members. It got servers: ${servers}, clients: ${clients}`;
     throw new AgentError("config-invalid", { message });
   }
-  const clock = createClock();
+  const { clock } = preset.createRuntime({ logSink() {}, logLevel: "error" });
   const shared: Shared = { preset, options, clock, network: new MemoryNetwork(clock), running: new Set() };
   const all = async (act: (member: ClusterMember) => Promise<void>) => void (await Promise.all([...shared.running].map(act)));
   const stop = (): Promise<void> => {
@@ -103,20 +113,22 @@ async function addMember({ preset, options, network, running }: Shared, name: st
   const { address } = machine;
   const { config = {}, plugins = [], log } = options;
   const others = () => [...running].map(addressOf).filter((other) => other !== address && !network.isCutOff(other));
-  const agent = await createEmbeddedAgent(
-    { ...preset, overrides: network.overridesFor(machine), settings },
-    {
-      config: { ...config, ...role, node_name: name, bind_addr: address, start_join: others() },
-      plugins,
-      ...(log === undefined ? {} : { log: (line) => log(`${name} ${line}`) }),
-    },
-  );
-  const stopAgent = agent.stop;
+  const overrides = [...network.overridesFor(machine), ...memoryDisk()];
+  const start = (join: object): Promise<AgentHandle> =>
+    createEmbeddedAgent(
+      { ...preset, overrides, settings },
+      {
+        config: { ...config, ...role, ...join, node_name: name, bind_addr: address },
+        plugins,
+        ...(log === undefined ? {} : { log: (line) => log(`${name} ${line}`) }),
+      },
+    );
+  let agent = await start({ start_join: others() });
   const stop = (): Promise<void> => {
     running.delete(member);
-    return stopAgent();
+    return agent.stop();
   };
-  const member: ClusterMember = Object.assign(agent, {
+  const own = {
     name,
     joinAddress: undefined,
     stop,
@@ -125,6 +137,13 @@ async function addMember({ preset, options, network, running }: Shared, name: st
       network.kill(machine);
       return stop();
     },
+    async restart() {
+      await member.kill();
+      network.restart(machine);
+      // `start_join` would fail the start behind a partition.
+      agent = await start({ retry_join: others() });
+      running.add(Object.assign(copyFields(member, agent), own));
+    },
     partition: (...companions: readonly ClusterMember[]) => network.partition([address, ...companions.map(addressOf)]),
     async heal() {
       if (!network.isCutOff(address)) return;
@@ -132,9 +151,27 @@ async function addMember({ preset, options, network, running }: Shared, name: st
       // Gossip by itself looks for failed members only every 30 s.
       if (running.has(member) && others().length > 0) await agent.cluster.join(others(), "lan");
     },
-  });
+  };
+  const member: ClusterMember = Object.assign(copyFields({}, agent), own);
   running.add(member);
 }
+
+/** Gives all starts of one member the same storage, which therefore never closes. */
+function memoryDisk(): readonly Override[] {
+  const storage = { ...memoryStorage(), close: async () => {} };
+  return [
+    override(tokens.storage, () => async () => storage),
+    // Validation looks for the directory, for which Deno would need a permission.
+    override(
+      tokens.port("host"),
+      (host) => host && { ...host, stat: async (path) => (path === dataDir ? undefined : host.stat(path)) },
+    ),
+  ];
+}
+
+/** Unlike `Object.assign`, keeps getters, so that `config` follows a reload. */
+const copyFields = (target: object, agent: AgentHandle): AgentHandle =>
+  Object.defineProperties(target, Object.getOwnPropertyDescriptors(agent)) as AgentHandle;
 
 /** A leader that was cut off still believes in itself for a while, so a write has to prove it. */
 async function leaderOf({ clock, running }: Shared): Promise<ClusterMember> {

@@ -52,29 +52,21 @@ export class MemoryNetwork {
     return machine;
   }
 
-  /** Gossip, Raft and RPC go through memory. DNS and health checks keep real sockets. */
+  /** Gossip, Raft and RPC go through memory. DNS and checks keep real sockets, if there are any. */
   overridesFor(machine: Machine): readonly Override[] {
     const inside = { ...this.#network.streams(machine), ...this.#network.datagrams(machine) };
     const isInside = ({ host, port }: Address): boolean =>
       Object.values<number>(memoryPorts).includes(port) && this.#hosts.some(({ address }) => address === host);
     return [
-      override(
-        tokens.port("streams"),
-        (streams) =>
-          streams && {
-            ...streams,
-            connect: (to, options) => (isInside(to) ? this.#dial(machine, to, options) : streams.connect(to, options)),
-            listen: (at, accept) => (isInside(at) ? inside : streams).listen(at, accept),
-          },
-      ),
-      override(
-        tokens.port("datagrams"),
-        (datagrams) =>
-          datagrams && {
-            ...datagrams,
-            bind: (at, receive, options) => (isInside(at) ? inside : datagrams).bind(at, receive, options),
-          },
-      ),
+      override(tokens.port("streams"), (streams = inside) => ({
+        ...streams,
+        connect: (to, options) => (isInside(to) ? this.#dial(machine, to, options) : streams.connect(to, options)),
+        listen: (at, accept) => (isInside(at) ? inside : streams).listen(at, accept),
+      })),
+      override(tokens.port("datagrams"), (datagrams = inside) => ({
+        ...datagrams,
+        bind: (at, receive, options) => (isInside(at) ? inside : datagrams).bind(at, receive, options),
+      })),
     ];
   }
 
@@ -82,6 +74,11 @@ export class MemoryNetwork {
   kill(machine: Machine): void {
     this.#killed.add(machine);
     this.#network.forget(machine, true);
+  }
+
+  /** Lets a killed machine open connections again. */
+  restart(machine: Machine): void {
+    this.#killed.delete(machine);
   }
 
   /** From now on, these addresses reach only each other. */

@@ -6,20 +6,29 @@
 /** The page and the web UI meet at the frame's element. */
 export interface ConsoleFrame extends HTMLIFrameElement {
   readonly fetchAgent: typeof window.fetch;
-  showPage?: (page: string) => void;
+  /** The address of the web UI. It outlives the frame, so that the next one opens the same page. */
+  readonly address: { href: string };
+  showPage?: (address: string) => void;
 }
 
 const frame = window.frameElement as ConsoleFrame;
 
 export const fetch = frame.fetchAgent;
 
-export const location = Object.assign(new URL(document.baseURI), { reload: () => window.location.reload() });
+export const location = Object.assign(new URL(frame.address.href), { reload: () => window.location.reload() });
+
+const firstAddress = location.href;
+
+function setAddress(address: string): void {
+  location.href = new URL(address, location).href;
+  frame.address.href = location.href;
+}
 
 /** The address travels in the state of the real history, so the browser's Back button works. */
 const change =
   (method: "pushState" | "replaceState") =>
   (state: unknown, _title: string, address = location.href): void => {
-    location.href = new URL(address, location).href;
+    setAddress(address);
     window.history[method]({ state, address: location.href }, "");
   };
 
@@ -31,12 +40,10 @@ export const history = {
   replaceState: change("replaceState"),
 };
 
-addEventListener("popstate", () => {
-  location.href = window.history.state?.address ?? document.baseURI;
-});
+addEventListener("popstate", () => setAddress(window.history.state?.address ?? firstAddress));
 
-frame.showPage = (page) => {
-  history.replaceState(null, "", `${document.baseURI}dc1/${page}`);
+frame.showPage = (address) => {
+  history.replaceState(null, "", address);
   dispatchEvent(new PopStateEvent("popstate"));
 };
 

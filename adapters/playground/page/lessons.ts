@@ -8,40 +8,34 @@ interface Lesson {
   readonly page: string;
 }
 
-const instance = (number: number): string => `services {
-  name    = "web"
-  id      = "web-${number}"
-  address = "10.0.0.${number}"
-  port    = 8080
-  check { id = "web-${number}", name = "Heartbeat", ttl = "24h", status = "passing" }
-}
-`;
+/** Both clients begin with it. Without any service, the web UI would show a tour of its own. */
+export const firstService = { name: "api", port: 9090 };
 
 export const lessonFiles = {
-  "web.hcl": instance(1) + instance(2),
+  "web.hcl": `service {
+  name = "web"
+  port = 8080
+  check { id = "web", ttl = "24h", status = "passing" }
+}
+`,
   "agent.hcl": '# An example. Try: consul validate agent.hcl web.hcl\ndata_dir = "/var/lib/consul"\n',
 };
 
 export const lessons: readonly Lesson[] = [
   {
     title: "Register a service",
-    text: "Consul knows which services run where. Tell it of two web servers, and see them appear in the web UI.",
-    commands: ["cat web.hcl", "consul services register web.hcl"],
+    text: "A service registers with the agent on its own machine, together with a health check. Register web on both clients, and see it appear in the web UI.",
+    commands: ["cat web.hcl", "consul services register web.hcl", "consul services register -http-addr=client-2:8500 web.hcl"],
     page: "services",
   },
   {
-    title: "Find it",
-    text: "Programs ask for a service by its name, over DNS or HTTP. They need no library and no list of addresses.",
-    commands: ["dig +short web.service.consul", "curl 'localhost:8500/v1/catalog/service/web?pretty'"],
-    page: "services/web",
-  },
-  {
-    title: "Break it",
-    text: "An instance whose health check fails leaves the answers at once. It returns when the check passes.",
+    title: "Find it with DNS",
+    text: "Programs ask for a service by its name. An instance whose health check fails leaves the answers, and returns when the check passes.",
     commands: [
-      "curl -X PUT localhost:8500/v1/agent/check/fail/web-2",
       "dig +short web.service.consul",
-      "curl -X PUT localhost:8500/v1/agent/check/pass/web-2",
+      "curl -X PUT client-2:8500/v1/agent/check/fail/web",
+      "dig +short web.service.consul",
+      "curl -X PUT client-2:8500/v1/agent/check/pass/web",
     ],
     page: "services/web",
   },
@@ -53,13 +47,37 @@ export const lessons: readonly Lesson[] = [
   },
   {
     title: "Hold a lock",
-    text: "Only one holder of a lock runs at a time, which is how services elect a leader. Stop the command to release it.",
-    commands: ["consul lock jobs/report 'echo I lead; sleep 600'"],
+    text: "Only one holder of a lock runs at a time, so a job never runs twice at once. Stop the command to release the lock.",
+    commands: ["consul lock jobs/report 'echo I hold it; sleep 600'"],
     page: "locks",
   },
   {
+    title: "Kill the leader",
+    text: "Two of three servers are a majority. They elect a new leader in a higher term, and writes go on. The killed server restarts from its data, and follows.",
+    commands: ["kill leader", "consul kv put greeting 'still here'", "consul members", "restart"],
+    page: "cluster",
+  },
+  {
+    title: "Lose the majority",
+    text: "One server cannot elect a leader, so a write fails after a few seconds. A stale read needs no leader, and still works. Restart the others to recover.",
+    commands: ["kill server-1 server-2", "consul kv put motto 'no majority'", "consul kv get -stale greeting", "restart"],
+    page: "overview",
+  },
+  {
+    title: "Partition and heal",
+    text: "Cut the leader off, and watch it step down. The majority elects another and takes a write, which the minority lacks until the partition is healed.",
+    commands: [
+      "use leader; partition leader; sleep 4",
+      "consul kv put -http-addr=client-1:8500 greeting new",
+      "consul kv get -stale greeting",
+      "heal",
+      "consul kv get -stale greeting",
+    ],
+    page: "kv/greeting",
+  },
+  {
     title: "Back up and restore",
-    text: "A snapshot holds the whole state. Lose a key and bring it back. All these commands work the same on a real cluster.",
+    text: "A snapshot holds the whole state. Lose a key and bring it back. The consul commands of this tour work the same on a real cluster.",
     commands: ["consul snapshot save backup.snap", "consul kv delete greeting", "consul snapshot restore backup.snap"],
     page: "kv",
   },

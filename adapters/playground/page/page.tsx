@@ -1,38 +1,34 @@
 /**
  * The visible part of the playground, in the web UI's design system.
  *
- *   tour.tsx  lessons.ts         the guided tour
- *   terminal.tsx  session.ts     the terminal and its state
- *   frame.ts                     the environment of the web UI, which runs in a frame
+ *   agents.tsx                 the live view of the cluster
+ *   tour.tsx  lessons.ts       the guided tour
+ *   terminal.tsx  session.ts   the terminal and its state
+ *   web-ui.tsx  frame.ts       the frame of the web UI, and its environment in there
  */
 import { useSignal } from "@preact/signals";
-import { useRef } from "preact/hooks";
-import type { ConsoleFrame } from "./frame.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { Agents, Connection } from "./agents.tsx";
 import { Icon } from "./icon.tsx";
 import type { Session } from "./session.ts";
 import { Terminal } from "./terminal.tsx";
 import { Tour } from "./tour.tsx";
+import { showPage, WebUi } from "./web-ui.tsx";
 
 interface PageProps {
+  readonly cluster: Cluster;
   readonly session: Session;
   /** The web UI as one HTML document. */
   readonly consoleHtml: string;
-  readonly isKept: boolean;
-  readonly fetchAgent: typeof fetch;
-  readonly startOver: () => void;
 }
 
-export function Page({ session, consoleHtml, isKept, fetchAgent, startOver }: PageProps) {
-  const frame = useRef<ConsoleFrame | null>(null);
+export function Page({ cluster, session, consoleHtml }: PageProps) {
   const hasTour = useSignal(true);
   /** A narrow screen has room for only one. */
   const pane = useSignal("Terminal");
   const toggleTour = () => {
     hasTour.value = !hasTour.value;
     pane.value = "Terminal";
-  };
-  const connect = (element: HTMLIFrameElement | null) => {
-    frame.current = element && Object.assign(element, { fetchAgent });
   };
   return (
     <>
@@ -41,15 +37,14 @@ export function Page({ session, consoleHtml, isKept, fetchAgent, startOver }: Pa
           <Icon name="logo" /> <span class="no-phone">Proconsul</span> <span class="dim">Playground</span>
         </h1>
         <span class="grow" />
-        <small class="dim no-phone">{isKept ? "Data are kept in this browser" : "Data last as long as this tab"}</small>
         <button type="button" class="btn bare" onClick={toggleTour}>
           {hasTour.value ? "Hide tour" : "Show tour"}
         </button>
-        <button type="button" class="btn" onClick={startOver}>
-          Erase all
+        <button type="button" class="btn" title="Starts a new cluster. All data are lost." onClick={() => location.reload()}>
+          Start over
         </button>
         <div class="seg">
-          {["Terminal", "Console"].map((name) => (
+          {["Terminal", "Agents", "Web UI"].map((name) => (
             <button type="button" key={name} aria-pressed={pane.value === name} onClick={() => (pane.value = name)}>
               {name}
             </button>
@@ -57,11 +52,13 @@ export function Page({ session, consoleHtml, isKept, fetchAgent, startOver }: Pa
         </div>
       </header>
       <main class="panes" aria-label="Playground" data-pane={pane.value}>
+        <Agents cluster={cluster} />
+        <Connection cluster={cluster} />
         <div class="desk">
-          {hasTour.value && <Tour session={session} showPage={(page) => frame.current?.showPage?.(page)} onEnd={toggleTour} />}
+          {hasTour.value && <Tour session={session} showPage={showPage} onEnd={toggleTour} />}
           <Terminal session={session} />
         </div>
-        <iframe class="card" title="Console" ref={connect} srcdoc={consoleHtml} />
+        <WebUi cluster={cluster} html={consoleHtml} />
       </main>
     </>
   );

@@ -8,7 +8,7 @@ import { formFeed } from "../shell/tools.ts";
 
 interface Block {
   readonly id: number;
-  readonly kind: "command" | "output" | "error" | "hint";
+  readonly kind: "command" | "output" | "error" | "hint" | "event";
   readonly text: string;
 }
 
@@ -28,7 +28,8 @@ export class Session {
 
   constructor(machine: Machine) {
     this.#machine = machine;
-    this.print("hint", 'A Consul server runs in this page, and nothing leaves it.\nFollow the tour, or type "help".');
+    this.print("hint", 'Three servers and two clients run in this page, and nothing leaves it. Follow the tour, or type "help".');
+    machine.cluster.onEvent = (text) => this.print("event", text);
   }
 
   /** Runs a line after those that were entered before it, and resolves with its exit code. */

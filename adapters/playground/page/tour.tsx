@@ -20,10 +20,12 @@ export function Tour({ session, showPage, onEnd }: TourProps) {
     session.interrupt();
     at.value += step;
   }
-  async function run(command: string): Promise<void> {
+  async function run(command: string, key: string): Promise<void> {
     session.interrupt();
     showPage(page);
-    if ((await session.run(command)) === 0) done.value = new Set(done.value).add(title + command);
+    // The exit code does not count, because some commands are there to fail.
+    await session.run(command);
+    done.value = new Set(done.value).add(key);
   }
   return (
     <section class="card tour" aria-label="Tour">
@@ -41,12 +43,12 @@ export function Tour({ session, showPage, onEnd }: TourProps) {
       </header>
       <div class="pad">
         <p class="dim">{text}</p>
-        {commands.map((command) => (
-          <button type="button" class="lesson-command" key={title + command} onClick={() => run(command)}>
+        {commands.map((command, place) => (
+          <button type="button" class="lesson-command" key={title + place} onClick={() => run(command, title + place)}>
             <code class="grow">
               {command.split(/(\s+)/).map((word) => (word.startsWith("-") ? <span key={word}>{word}</span> : word))}
             </code>
-            <Icon name={done.value.has(title + command) ? "check" : "play"} /> Run
+            <Icon name={done.value.has(title + place) ? "check" : "play"} /> Run
           </button>
         ))}
       </div>

@@ -1,6 +1,7 @@
-/** The Tab key: programs, commands and flags of `consul`, keys, DNS names, API paths and files. */
+/** The Tab key: programs, commands and flags of `consul`, agents, keys, names, paths and files. */
 import { completions } from "../../../plugins/cli/completion.ts";
 import { text } from "../../../core/types/bytes.ts";
+import { agentPrograms } from "./agents.ts";
 import { Pipe } from "./pipe.ts";
 import type { Process } from "./program.ts";
 import { programs, runScript } from "./shell.ts";
@@ -35,7 +36,9 @@ async function candidates(words: readonly string[], process: Process): Promise<r
     return text(pipe.read()).split("\n").filter(Boolean);
   };
   if (words.length === 1) return [...programs.keys()].sort();
-  if (begun.startsWith("@")) return ask("ls");
+  const agents = process.machine.cluster.agents.value.map(({ name }) => name);
+  if (Object.hasOwn(agentPrograms, words[0] ?? "")) return [...agents, "leader"];
+  if (begun.startsWith("@")) return words[0] === "dig" ? agents : ask("ls");
   if (words[0] === "curl") return paths.map((path) => `localhost:8500/v1/${path}`);
   if (words[0] === "dig") return (await ask("consul catalog services")).map((name) => `${name}.service.consul`);
   if (words[0] !== "consul") return ask("ls");

@@ -38,7 +38,7 @@ export async function consul(argv: readonly string[], process: Process, processe
   };
   const httpClient: HttpClient = { request: (request) => machine.httpClient.request({ cancel: kill.signal, ...request }) };
   const streams = { connect: refuse("a page has no sockets") };
-  const runAgent = refuse("This page has one agent, which starts when the page is loaded. Try: consul members");
+  const runAgent = refuse('This page has five agents, and cannot add another. "agents" lists them, and "restart" starts them');
   interrupt.addEventListener("abort", deliver, { signal: kill.signal });
   try {
     const context = { ...machine, argv, host, httpClient, compression, processes, streams, runAgent };

@@ -1,21 +1,22 @@
-/** `dig`: sends a real packet to the agent's DNS server, and prints the answer as BIND's does. */
+/** `dig`: sends a real packet to an agent's DNS server, and prints the answer as BIND's does. */
 import dnsPacket, { type Answer, type RecordType } from "dns-packet";
 import type { Program } from "./program.ts";
 
-const usage = "usage: dig [@127.0.0.1] [-p 8600] [+short] NAME [TYPE], or dig -x IPV4-ADDRESS";
+const usage = "usage: dig [@AGENT] [-p 8600] [+short] NAME [TYPE], or dig -x IPV4-ADDRESS";
 const types = ["A", "AAAA", "ANY", "CNAME", "MX", "NS", "PTR", "SOA", "SRV", "TXT"];
 const statuses = ["NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED"];
 const edns = { type: "OPT", name: ".", udpPayloadSize: 4096 } as Answer;
 
 export const dig: Program = async (args, { machine, stdout }) => {
   const { name, type } = readQuestion(args);
+  const server = args.find((word) => word.startsWith("@"))?.slice(1) ?? "localhost";
   const query = dnsPacket.encode({ type: "query", questions: [{ name, type }], additionals: [edns] });
   const {
     flags = 0,
     answers = [],
     authorities = [],
     additionals = [],
-  } = dnsPacket.decode(Buffer.from(await machine.askDns(query)));
+  } = dnsPacket.decode(Buffer.from(await machine.cluster.askDns(server, query)));
   if (args.includes("+short")) {
     for (const record of answers) stdout(`${dataOf(record)}\n`);
     return 0;
@@ -30,7 +31,7 @@ export const dig: Program = async (args, { machine, stdout }) => {
 };
 
 function readQuestion(args: readonly string[]): { name: string; type: RecordType } {
-  const words = args.filter((word, at) => !/^(?:@127\.0\.0\.1|@localhost|\+short|-[ptx])$/.test(word) && args[at - 1] !== "-p");
+  const words = args.filter((word, at) => !/^(?:@.+|\+short|-[ptx])$/.test(word) && args[at - 1] !== "-p");
   const type = words.find((word) => types.includes(word.toUpperCase()));
   const [name, ...more] = words.filter((word) => word !== type);
   if (name === undefined || more.length > 0 || /^[-+@]/.test(name)) throw new Error(usage);

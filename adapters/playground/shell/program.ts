@@ -1,6 +1,7 @@
 /** A program of the playground's shell, and the machine on which it runs. */
 import type { Clock, Crypto, Host, HttpClient } from "../../../core/ports/mod.ts";
 import type { Bytes } from "../../../core/types/bytes.ts";
+import type { Cluster } from "../cluster/cluster.ts";
 import type { Files } from "./files.ts";
 
 export interface Machine {
@@ -9,8 +10,7 @@ export interface Machine {
   readonly crypto: Crypto;
   readonly files: Files;
   readonly httpClient: HttpClient;
-  /** Sends one packet to the agent's DNS server. Rejects if no answer comes. */
-  askDns(packet: Bytes): Promise<Bytes>;
+  readonly cluster: Cluster;
 }
 
 export interface Process {

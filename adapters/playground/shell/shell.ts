@@ -4,6 +4,7 @@
  *   syntax.ts  completion.ts        quotes, variables, pipes and redirects · the Tab key
  *   program.ts  files.ts  pipe.ts   the environment of a program
  *   consul.ts                       plugins/cli
+ *   agents.ts                       kill, restart, partition and heal
  *   curl.ts  dig.ts  tools.ts       the other programs
  *
  * The stages of a pipeline run one after the other.
@@ -14,6 +15,7 @@ import type { ProcessRunner } from "../../../core/ports/process-runner.ts";
 import { abortWith } from "../../../core/time/cancel-source.ts";
 import { Pipe } from "./pipe.ts";
 import { interrupted, type Process, type Program } from "./program.ts";
+import { agentPrograms } from "./agents.ts";
 import { consul } from "./consul.ts";
 import { curl } from "./curl.ts";
 import { dig } from "./dig.ts";
@@ -25,6 +27,7 @@ export const programs: ReadonlyMap<string, Program> = new Map(
     consul: (args, process) => consul(args, process, childrenOf(process, execute)),
     curl,
     dig,
+    ...agentPrograms,
     ...tools,
   }),
 );

@@ -7,6 +7,16 @@ const help = `consul   the real command line: consul help
 curl     the HTTP API: curl localhost:8500/v1/catalog/nodes
 dig      DNS: dig consul.service.consul SRV
 
+agents             lists the agents
+use AGENT          makes it the agent at localhost
+kill AGENT…        ends them; their data are kept
+restart [AGENT…]   by default, all that are stopped
+partition AGENT…   they then reach only each other
+heal [AGENT…]      by default, all
+
+AGENT is a name such as server-1, or "leader".
+A name is also a host: curl server-1:8500/v1/agent/self
+
 Also: cat clear echo export grep ls rm sleep,
 quotes, $VARIABLES and | < > >> ; && ||
 
@@ -29,7 +39,7 @@ const input = async (paths: readonly string[], { machine, stdin }: Process) =>
 const lines = (all: readonly string[]): string => all.map((line) => `${line}\n`).join("");
 
 /** A program that succeeds unless it throws. */
-const tool =
+export const tool =
   (act: (...call: Parameters<Program>) => unknown): Program =>
   async (args, process) => {
     await act(args, process);

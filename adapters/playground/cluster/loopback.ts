@@ -1,27 +1,29 @@
-/** HTTP without a network: localhost:8500 is the agent in this page, and nothing else exists. */
-import type { HttpClient, HttpClientRequest, HttpClientResponse } from "../../core/ports/http.ts";
-import { abortWith } from "../../core/time/cancel-source.ts";
-import { type Bytes, concat } from "../../core/types/bytes.ts";
-import { AgentError } from "../../core/types/errors.ts";
-import type { AgentHandle } from "../compose/embed.ts";
-import { reasonOf } from "../shared/http-status.ts";
+/** HTTP without a network: port 8500 of each agent in this page exists, and nothing else does. */
+import type { HttpClient, HttpClientRequest, HttpClientResponse } from "../../../core/ports/http.ts";
+import { abortWith } from "../../../core/time/cancel-source.ts";
+import { type Bytes, concat } from "../../../core/types/bytes.ts";
+import { AgentError } from "../../../core/types/errors.ts";
+import { reasonOf } from "../../shared/http-status.ts";
+import { type Cluster, ports } from "./cluster.ts";
 
-const origins = ["http://localhost:8500", "http://127.0.0.1:8500"];
-
-/** As with a browser's `fetch`, an abort fails the request and its body. */
-export function loopbackFetch(agent: AgentHandle): typeof fetch {
+/** As with a browser's `fetch`, an abort or the agent's end fails the request and its body. */
+export function loopbackFetch(cluster: Cluster): typeof fetch {
   return async (input, init) => {
     const request = new Request(input, init);
-    const { signal } = request;
-    const { origin } = new URL(request.url);
-    if (!origins.includes(origin))
-      throw new AgentError("connection-refused", { message: `Cannot reach ${origin}: this page has only ${origins[0]}` });
+    const { origin, hostname } = new URL(request.url);
+    if (origin !== `http://${hostname}:${ports.http}`)
+      throw new Error(`Cannot reach ${origin}: this page has only its agents, such as http://localhost:${ports.http}`);
     // An answer takes a turn of its own, so that a client in a loop cannot freeze the page.
     await new Promise((resolve) => setTimeout(resolve));
+    const { member, killed } = cluster.reach(hostname);
+    const signal = AbortSignal.any([request.signal, killed]);
     signal.throwIfAborted();
     const response = await new Promise<Response>((resolve, reject) => {
-      signal.addEventListener("abort", () => reject(signal.reason));
-      agent.fetch(request).then(resolve, reject);
+      const fail = (): void => reject(signal.reason);
+      signal.addEventListener("abort", fail);
+      const answered = member.fetch(request).then(resolve, reject);
+      // A listener would keep the request in memory for as long as the agent runs.
+      void answered.then(() => signal.removeEventListener("abort", fail));
     });
     return new Response(response.body?.pipeThrough(new TransformStream(), { signal }), response);
   };
