@@ -101,6 +101,26 @@ describe("a real Consul with ACLs", "missing" in peer ? { skip: peer.missing } :
       await accessible(page);
     }));
 
+  it("does not offer to keep a token, because the next command may lead to another cluster", () =>
+    visit(command.url.href, {}, async (page) => {
+      await sees(page, "This datacenter asks for a token.");
+      assert.equal(await page.getByRole("switch").count(), 0);
+    }));
+
+  it("shows Consul's metrics and log, and a command to join it", () =>
+    visit(`${command.url}fra1/agent`, {}, async (page) => {
+      await signIn(page, "root");
+      await sees(page, "This agent reports no limit.");
+      await sees(page.locator(".release"), "Consul 1.8.7");
+      await sees(page, "Following the log.");
+      await ask("PUT", "agent/service/register", JSON.stringify({ Name: "logged" }));
+      await sees(page.getByRole("log"), "service=logged");
+      await ask("PUT", "agent/service/deregister/logged");
+      await page.keyboard.type("gn");
+      await button(page, "Add a node").click();
+      await sees(page, `-retry-join=127.0.0.1:${agent.ports.serfLan}`);
+    }));
+
   it("acts with the token of the command", async () => {
     const { ID } = JSON.parse(await ask("PUT", "session/create"));
     await ask("PUT", `kv/leader?acquire=${ID}`, "me");

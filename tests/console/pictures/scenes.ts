@@ -26,6 +26,8 @@ export const scenes: readonly Scene[] = [
   { name: "palette", path: "services", ready: ["td .name"], act: openPalette },
 
   { name: "cluster", path: "cluster", ready: [".map", ".absent", ".servers .mono"] },
+  { name: "agent", path: "agent?level=debug", ready: [".plot", ".release", ".log [data-level]"] },
+  { name: "add-node", path: "nodes", ready: ["td .name"], act: createJoinCode },
   { name: "events", path: "events", ready: [".feed li"] },
 
   { name: "kv", path: `kv/${limitsKey}`, ready: [".src", ".past li", ".last .h"] },
@@ -54,6 +56,12 @@ async function previewImport(page: Page): Promise<void> {
   await importFile(page, JSON.stringify(items));
   await page.locator("dialog .btn").nth(1).click();
   await page.locator("summary").first().click();
+}
+
+async function createJoinCode(page: Page): Promise<void> {
+  await page.locator(".head .slim").click();
+  await page.locator("dialog .main").click();
+  await page.locator("dialog [role=status] .risk").waitFor();
 }
 
 async function openPalette(page: Page): Promise<void> {

@@ -9,7 +9,12 @@ import { pause } from "./time.ts";
 interface Self {
   readonly Config: { readonly Datacenter: string; readonly NodeName: string; readonly Version: string; readonly Server: boolean };
   readonly Stats?: { readonly build?: { readonly proconsul?: string }; readonly serf_lan?: { readonly encrypted?: string } };
+  readonly Member?: { readonly Addr: string; readonly Port: number };
   readonly DebugConfig?: {
+    readonly AutoEncryptTLS?: boolean;
+    readonly CAFile?: string;
+    readonly CertFile?: string;
+    readonly ConnectEnabled?: boolean;
     readonly DNSDomain?: string;
     readonly DNSPort?: number;
     readonly ReconnectTimeoutLAN?: string;

@@ -1,5 +1,6 @@
 /** The user's choices. Assigning to a signal stores it. */
-import { type Signal, signal } from "@preact/signals";
+import { batch, computed, type Signal, signal } from "@preact/signals";
+import { facts } from "./base.ts";
 
 /** A signal that the browser keeps. A stored value that does not fit is ignored. */
 function stored<Value>(
@@ -28,6 +29,37 @@ function tolerate(access: () => void): void {
   }
 }
 
+/** Lasts until the tab is closed. */
+const tabToken = stored<string>("token", "", undefined, "sessionStorage");
+
+/**
+ * `consul console` shows any cluster at one address, and names no datacenter. A token that stayed
+ * there would be sent to the next cluster.
+ */
+export const canStaySignedIn = facts.datacenter !== undefined;
+const savedName = `token.${facts.datacenter}`;
+/** Lasts until the user signs out, in any tab. */
+const savedToken = canStaySignedIn ? stored<string>(savedName, "") : signal("");
+addEventListener("storage", ({ key, newValue }) => {
+  if ((key === null || key === `proconsul.${savedName}`) && newValue === null) savedToken.value = "";
+});
+
+export const isTokenSaved = computed(() => tabToken.value === "" && savedToken.value !== "");
+
+/** Without `stay`, the token is for this tab alone, and others keep a saved one. */
+export function signIn(token: string, stay: boolean): void {
+  batch(() => {
+    tabToken.value = stay ? "" : token;
+    if (stay) savedToken.value = token;
+  });
+}
+
+export function signOut(): void {
+  // Another tab may have saved a token since this one was opened.
+  tolerate(() => localStorage.removeItem(`proconsul.${savedName}`));
+  signIn("", true);
+}
+
 export const settings = {
   language: stored<"en" | "zh">("language", navigator.language.startsWith("zh") ? "zh" : "en", (v) => v === "en" || v === "zh"),
   theme: stored<"system" | "light" | "dark">("theme", "system"),
@@ -37,6 +69,5 @@ export const settings = {
   links: stored<readonly { readonly name: string; readonly url: string }[]>("links", [], (links) =>
     links.every(({ name, url }) => typeof name === "string" && typeof url === "string"),
   ),
-  /** Lasts until the tab is closed. */
-  token: stored<string>("token", "", undefined, "sessionStorage"),
+  token: computed(() => tabToken.value || savedToken.value),
 };

@@ -23,8 +23,12 @@ const invisible = /(?!\u200d\p{Extended_Pictographic})[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\
 
 /** Makes an untrusted name fit to show: marks invisible characters, and cuts an endless name. */
 export function visible(name: string): string {
-  const short = name.length > nameLengthMax ? `${name.slice(0, nameLengthMax)}…` : name;
-  return short.replace(invisible, (mark) => `‹U+${mark.codePointAt(0)!.toString(16).toUpperCase().padStart(4, "0")}›`);
+  return markInvisible(name.length > nameLengthMax ? `${name.slice(0, nameLengthMax)}…` : name);
+}
+
+/** Replaces invisible characters by their code points. */
+export function markInvisible(text: string): string {
+  return text.replace(invisible, (mark) => `‹U+${mark.codePointAt(0)!.toString(16).toUpperCase().padStart(4, "0")}›`);
 }
 
 /** Quotes untrusted text, so that a copied command runs nothing else. */

@@ -1,5 +1,6 @@
 /** The list of nodes. node.tsx is the page of one, and round-trips.tsx its chart. */
 import { isSameProduct, self } from "../base/agent.ts";
+import { useCommands } from "../base/commands.ts";
 import { atHome, href, navigate, route } from "../base/router.ts";
 import { figure, visible } from "../base/words.ts";
 import { Absent, WithCatalog } from "../catalog/detail.tsx";
@@ -9,7 +10,7 @@ import { onScale, roleOf, useLeader, useNodes, useRoundTrips, useVersions } from
 import { type Catalog, compareNames, type Node } from "../catalog/model.ts";
 import { commandsOf, removal } from "../catalog/repairs.tsx";
 import { t as common } from "../catalog/words.ts";
-import { Choice, CommandButton, Icon, Menu } from "../parts/parts.ts";
+import { Choice, CommandButton, Icon, Menu, openDialog } from "../parts/parts.ts";
 import { NodePage } from "./node.tsx";
 import { t } from "./words.ts";
 
@@ -81,6 +82,9 @@ function Nodes({ catalog }: { catalog: Catalog }) {
       </>
     );
   };
+  // Only the agents of a datacenter make its join codes.
+  const add = atHome.value ? { label: t.add, icon: "plus", writes: true, run: addNode } : undefined;
+  useCommands(add ? [add] : []);
   const views = [
     ["nodes", [<Icon key="list" name="menu" />, t.list]],
     ["cluster", [<Icon key="map" name="globe" />, t.map]],
@@ -90,8 +94,16 @@ function Nodes({ catalog }: { catalog: Catalog }) {
       <div class="no-phone">
         <Choice<string> label={t.view} value="nodes" options={views} onChange={(page) => navigate(href([page]))} />
       </div>
+      <CommandButton class="slim" command={add}>
+        {t.add}
+      </CommandButton>
     </Listing>
   );
+}
+
+async function addNode(): Promise<void> {
+  const { AddNode } = await import("./add-node.tsx");
+  openDialog(<AddNode />);
 }
 
 function Role({ role }: { role: keyof typeof t.roles }) {

@@ -7,7 +7,7 @@
 import type { Signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { ownVersion, self } from "../base/agent.ts";
-import { settings } from "../base/settings.ts";
+import { isTokenSaved, settings } from "../base/settings.ts";
 import { visible } from "../base/words.ts";
 import { Choice } from "../parts/parts.ts";
 import { Links } from "./links.tsx";
@@ -39,7 +39,7 @@ export function Page() {
         <Setting title={t.look}>
           <Look />
         </Setting>
-        <Setting title={t.token} hint={t.tokenHint}>
+        <Setting title={t.token} hint={isTokenSaved.value ? t.savedTokenHint : t.tokenHint}>
           <Token />
         </Setting>
         <Switch {...t.live} state={settings.live} />

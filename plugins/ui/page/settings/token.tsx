@@ -1,6 +1,6 @@
 import { useLive } from "../base/live.ts";
 import { href } from "../base/router.ts";
-import { settings } from "../base/settings.ts";
+import { settings, signOut } from "../base/settings.ts";
 import { minute } from "../base/time.ts";
 import { visible } from "../base/words.ts";
 import { Button, Icon } from "../parts/parts.ts";
@@ -37,7 +37,7 @@ export function Token() {
         <a class="btn" href={href(["sign-in"])}>
           {isSignedIn ? t.change : t.signIn}
         </a>
-        {isSignedIn && <Button onClick={() => (settings.token.value = "")}>{t.signOut}</Button>}
+        {isSignedIn && <Button onClick={signOut}>{t.signOut}</Button>}
       </div>
       <Permissions />
     </div>

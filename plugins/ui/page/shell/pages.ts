@@ -22,6 +22,7 @@ export const pages = new Map<string, PageEntry>([
   ["sign-in", { load: () => import("../sign-in/sign-in.tsx"), styled: true, bare: true }],
   // The cluster
   ["cluster", { load: () => import("../cluster/cluster.tsx"), styled: true }],
+  ["agent", { load: () => import("../agent/agent.tsx"), styled: true }],
   ["events", { load: () => import("../events/events.tsx"), styled: true }],
 ]);
 
@@ -34,5 +35,6 @@ export const sections = [
   ["locks", "l"],
   ["access", "a"],
   ["cluster", "c"],
+  ["agent", "m"],
   ["events", "e"],
 ] as const;

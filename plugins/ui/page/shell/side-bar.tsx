@@ -79,7 +79,7 @@ function Datacenters() {
   }));
   return (
     <Menu class="dc" label={`${t.datacenter} ${datacenter.value}`} commands={commands}>
-      <span class="cut">{datacenter.value}</span>
+      <span>{datacenter.value}</span>
       <Icon name="down" />
     </Menu>
   );

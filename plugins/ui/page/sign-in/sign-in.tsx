@@ -3,7 +3,7 @@ import { batch } from "@preact/signals";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { request } from "../base/api.ts";
 import { datacenter, href, navigate } from "../base/router.ts";
-import { settings } from "../base/settings.ts";
+import { canStaySignedIn, signIn } from "../base/settings.ts";
 import { words } from "../base/words.ts";
 import { Button, Copy, Logo, Mark } from "../parts/parts.ts";
 
@@ -21,7 +21,11 @@ const t = words(
     unknown: "The agent does not know this token. Is it the SecretID, and still valid?",
     needless: "This datacenter has no ACLs, so it needs no token.",
     none: "I have no token",
-    make: "Ask whoever runs the cluster. “consul tls init” saves the first token in management.token, which can make others:",
+    stay: "Stay signed in on this browser",
+    stayRisk: "Anyone who uses this browser can then act with your token, until you sign out.",
+    make: "Ask an operator. With a management token in CONSUL_HTTP_TOKEN, this makes a token that reads everything:",
+    first:
+      "The first management token comes from “consul acl bootstrap”, or is in the file management.token of “consul tls init”.",
     skip: "Go on without it",
   },
   {
@@ -35,20 +39,28 @@ const t = words(
     unknown: "代理无法识别此令牌。请确认它是 SecretID 且仍然有效。",
     needless: "此数据中心未启用 ACL，无需令牌。",
     none: "我没有令牌",
-    make: "请联系集群管理员。“consul tls init” 会把第一个令牌保存在 management.token 中，用它可以创建其他令牌：",
+    stay: "在此浏览器中保持登录",
+    stayRisk: "退出登录前，使用此浏览器的任何人都能以你的令牌操作。",
+    make: "请联系集群管理员。将管理令牌放入 CONSUL_HTTP_TOKEN 后，以下命令可创建只读令牌：",
+    first: "第一个管理令牌由 “consul acl bootstrap” 生成，或位于 “consul tls init” 生成的 management.token 文件中。",
     skip: "暂不登录",
   },
 );
 
 export function Page() {
   const [token, setToken] = useState("");
+  const [stay, setStay] = useState(false);
   const [refusal, setRefusal] = useState<{ token: string; text: string }>();
   const input = useRef<HTMLInputElement>(null);
   useLayoutEffect(() => input.current?.focus(), []);
   const doubt = refusal?.token === token ? refusal.text : lengthDoubt(token);
   const submit = async () => {
     const text = await refusalOf(token);
-    if (text === undefined) enter(token);
+    if (text === undefined)
+      batch(() => {
+        signIn(token, stay);
+        goBack();
+      });
     else setRefusal({ token, text });
   };
   return (
@@ -81,19 +93,41 @@ export function Page() {
             )}
           </div>
         </div>
+        {canStaySignedIn && (
+          <div>
+            <label class="row">
+              <button
+                type="button"
+                class={stay ? "switch on" : "switch"}
+                role="switch"
+                aria-checked={stay}
+                onClick={() => setStay(!stay)}
+              />
+              {t.stay}
+            </label>
+            {stay && <p class="small dim">{t.stayRisk}</p>}
+          </div>
+        )}
         <Button class="main" submits busy={t.checking} onClick={submit}>
           {t.signIn}
         </Button>
-        <details open class="small dim">
-          <summary>{t.none}</summary>
-          <p>{t.make}</p>
-          <Copy long text="consul acl token create -policy-name=builtin/global-read-only" />
-          <button type="button" class="link" onClick={() => enter(settings.token.value)}>
-            {t.skip}
-          </button>
-        </details>
+        <WithoutToken />
       </form>
     </main>
+  );
+}
+
+function WithoutToken() {
+  return (
+    <details open class="small dim">
+      <summary>{t.none}</summary>
+      <p>{t.make}</p>
+      <Copy long text="consul acl token create -policy-name=builtin/global-read-only" />
+      <p>{t.first}</p>
+      <button type="button" class="link" onClick={goBack}>
+        {t.skip}
+      </button>
+    </details>
   );
 }
 
@@ -109,9 +143,6 @@ async function refusalOf(token: string): Promise<string | undefined> {
   return ok ? undefined : status === 401 ? t.needless : t.unknown;
 }
 
-function enter(token: string): void {
-  batch(() => {
-    settings.token.value = token;
-    navigate(history.state?.from ?? href(["overview"]), { replace: true });
-  });
+function goBack(): void {
+  navigate(history.state?.from ?? href(["overview"]), { replace: true });
 }

@@ -1,0 +1,120 @@
+/**
+ * The agent behind the page, whichever datacenter is chosen.
+ *
+ *   charts.tsx    its metrics since the page was opened; chart.tsx draws one
+ *   log.tsx       its log; log-stream.ts follows it
+ */
+import { ownVersion, self } from "../base/agent.ts";
+import { useLive } from "../base/live.ts";
+import { homeDatacenter, href } from "../base/router.ts";
+import { durationText, minute, now, timeText } from "../base/time.ts";
+import { visible } from "../base/words.ts";
+import { Card } from "../catalog/detail.tsx";
+import { useMemberVersions, useMembers } from "../catalog/members.ts";
+import { compareNames, grouped } from "../catalog/model.ts";
+import { Mark, Pending, Time } from "../parts/parts.ts";
+import { certificatesOf, type Metrics, rateCertificate } from "../../rules/metrics.ts";
+import { Charts } from "./charts.tsx";
+import { Log } from "./log.tsx";
+import { t } from "./words.ts";
+
+/** Several times in each interval of the metrics, so that none is missed. */
+const metricsPollInterval = 3000;
+/** The names that a release lists. The page Nodes has all. */
+const namesMax = 6;
+const memberLeft = 3;
+
+export function Page() {
+  const metrics = useLive<Metrics>("agent/metrics", { every: metricsPollInterval, query: { dc: undefined } });
+  const config = self.value?.Config;
+  return (
+    <div class="agent">
+      <div class="head">
+        <h1>{config ? t.titleOf(visible(config.NodeName)) : t.title}</h1>
+        {config && <span class="dim">{t.about(config.Server, visible(config.Datacenter), visible(ownVersion()))}</span>}
+      </div>
+      {metrics.data ? (
+        <div class="stack">
+          <Charts metrics={metrics.data} />
+          <div class="cols even level">
+            <Certificates metrics={metrics.data} />
+            <Releases />
+          </div>
+          <Log />
+        </div>
+      ) : (
+        <Pending live={metrics} things={t.things} rule='agent_prefix "" { policy = "read" }' />
+      )}
+    </div>
+  );
+}
+
+interface Roots {
+  readonly Roots: readonly { readonly Active: boolean; readonly NotAfter: string }[] | null;
+}
+
+const healthOfCertificate = { valid: "ok", expiring: "warn", expired: "crit" } as const;
+
+function Certificates({ metrics }: { metrics: Metrics }) {
+  const debug = self.value?.DebugConfig;
+  const roots = useLive<Roots>(debug?.ConnectEnabled ? "connect/ca/roots" : undefined, {
+    every: minute,
+    query: { dc: undefined },
+  });
+  const root = roots.data?.Roots?.find(({ Active }) => Active);
+  const own = certificatesOf(metrics, debug?.AutoEncryptTLS === true);
+  const time = now.value;
+  const all = root ? [...own, rateCertificate("connect_ca", Date.parse(root.NotAfter) - time)] : own;
+  return (
+    <Card title={t.certificates}>
+      <ul class="rows">
+        {all.map(({ name, left, state }) => (
+          <li key={name}>
+            <Mark health={healthOfCertificate[state]} />
+            <span class="grow">{t.certificateNames[name]}</span>
+            <span class={state === "valid" ? "dim" : "medium"}>
+              {t.expiry(state === "expired", durationText(Math.abs(left)))}
+            </span>
+            <span class="faint no-phone">
+              <Time at={time + left}>{timeText(time + left, "date")}</Time>
+            </span>
+          </li>
+        ))}
+        {own.length === 0 && <li class="dim">{debug?.CertFile || debug?.CAFile ? t.notReported : t.noCertificate}</li>}
+      </ul>
+    </Card>
+  );
+}
+
+function Releases() {
+  const members = useMembers()?.filter(({ Status }) => Status !== memberLeft);
+  const versionOf = useMemberVersions();
+  const byRelease = [...grouped(members ?? [], ({ Name }) => versionOf(Name) ?? "")].sort(([a], [b]) => compareNames(b, a));
+  const all = (
+    <a class="link small" href={href(["nodes"], {}, homeDatacenter.value)}>
+      {t.allNodes}
+    </a>
+  );
+  return (
+    <Card title={t.releases} beside={[<span key="gap" class="grow" />, all]}>
+      <ul class="rows">
+        {byRelease.map(([release, agents]) => {
+          const { length } = agents;
+          const names = agents.map(({ Name }) => Name).sort(compareNames);
+          return (
+            <li key={release}>
+              <span class="medium release">
+                {/^\d/.test(release) ? `Consul ${visible(release)}` : visible(release || t.unknown)}
+              </span>
+              <span class="grow cut dim">
+                {names.slice(0, namesMax).map(visible).join(", ") + (length > namesMax ? ", …" : "")}
+              </span>
+              <span class="faint">{t.agents(length)}</span>
+            </li>
+          );
+        })}
+        {byRelease.length === 0 && <li class="dim">{t.noMembers}</li>}
+      </ul>
+    </Card>
+  );
+}

@@ -1,0 +1,87 @@
+/** An agent keeps only its last interval, so the page collects the history itself. */
+import { commitTime, gaugeOf, memoryShares, memoryUse, type Metrics, requestRates, startOf } from "../../rules/metrics.ts";
+import { self } from "../base/agent.ts";
+import { hour } from "../base/time.ts";
+import { figure } from "../base/words.ts";
+import { Mark } from "../parts/parts.ts";
+import { Chart } from "./chart.tsx";
+import { t } from "./words.ts";
+
+const historyMax = hour;
+const mebibyte = 1024 * 1024;
+
+const sampleOf = (metrics: Metrics) => ({
+  time: startOf(metrics),
+  rates: requestRates(metrics),
+  commit: commitTime(metrics),
+  memory: memoryUse(metrics),
+  heapBytes: gaugeOf(metrics, "runtime.alloc_bytes"),
+  processBytes: gaugeOf(metrics, "runtime.sys_bytes"),
+});
+
+/** Outlives the page, so that a look at another page leaves only a gap. */
+let history: { readonly agent: string | undefined; readonly samples: readonly ReturnType<typeof sampleOf>[] } | undefined;
+
+/** A load balancer may lead to another agent, whose figures must not continue these lines. */
+function record(metrics: Metrics, agent: string | undefined) {
+  const latest = sampleOf(metrics);
+  const earlier = history?.agent === agent ? (history?.samples ?? []) : [];
+  history = { agent, samples: [...earlier.filter(({ time }) => time < latest.time && time >= latest.time - historyMax), latest] };
+  return history.samples;
+}
+
+const rounded = (value: number): string => figure(value < 100 ? Number(value.toPrecision(2)) : Math.round(value));
+
+export function Charts({ metrics }: { metrics: Metrics }) {
+  const config = self.value?.Config;
+  const samples = record(metrics, config?.NodeName);
+  const times = samples.map(({ time }) => time);
+  const series = (name: string, read: (sample: (typeof samples)[number]) => number | undefined) => ({
+    name,
+    values: samples.map(read),
+  });
+  const inMebibytes = (name: string, bytesOf: Parameters<typeof series>[1]) =>
+    series(name, (sample) => bytesOf(sample) && bytesOf(sample)! / mebibyte);
+  const { memory } = samples.at(-1)!;
+  const health = memory?.state === "full" ? "crit" : "warn";
+  const state = memory && memory.state !== "ok" && (
+    <span class={`state ${health}`}>
+      <Mark health={health} />
+      {t.memoryStates[memory.state]}
+    </span>
+  );
+  return (
+    <div class="cols level charts">
+      <Chart
+        title={t.requests}
+        times={times}
+        series={[
+          series("HTTP", ({ rates }) => rates.http),
+          series("DNS", ({ rates }) => rates.dns),
+          ...(config?.Server === false ? [] : [series("RPC", ({ rates }) => rates.rpc)]),
+        ]}
+        format={(rate) => `${rounded(rate)}/s`}
+        note={t.history}
+      />
+      <Chart
+        title={t.commitTime}
+        times={times}
+        series={[series(t.mean, ({ commit }) => commit?.mean), series(t.max, ({ commit }) => commit?.max)]}
+        format={(millis) => `${rounded(millis)} ms`}
+        note={t.leaderOnly}
+      />
+      <Chart
+        title={t.memory}
+        beside={state}
+        times={times}
+        series={[
+          memory ? inMebibytes(t.data, ({ memory }) => memory?.usedBytes) : inMebibytes(t.heap, ({ heapBytes }) => heapBytes),
+          inMebibytes(t.process, ({ processBytes }) => processBytes),
+          ...(memory ? [{ ...inMebibytes(t.limit, ({ memory }) => memory?.limitBytes), isLimit: true }] : []),
+        ]}
+        format={(size) => `${rounded(size)} MiB`}
+        note={memory ? t.share(Math.round((100 * memory.usedBytes) / memory.limitBytes), 100 * memoryShares.full) : t.noLimit}
+      />
+    </div>
+  );
+}
