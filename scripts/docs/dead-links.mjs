@@ -6,7 +6,9 @@ import { join } from "node:path";
 export function deadLinks(folder, base) {
   const origin = "http://site.invalid";
   const files = new Set(readdirSync(folder, { recursive: true }).map((name) => base + name));
-  const read = (path) => readFileSync(join(folder, path.slice(base.length)), "utf8");
+  // The text of a script is no markup, and the playground's has templates of links.
+  const read = (path) =>
+    readFileSync(join(folder, path.slice(base.length)), "utf8").replace(/(<script[^<>]*>).*?<\/script>/gs, "$1");
   const pages = new Map([...files].filter((path) => path.endsWith(".html")).map((path) => [path, read(path)]));
   const exists = ({ pathname, hash }) => {
     const path = decodeURI(pathname).replace(/\/$/, "/index.html");
