@@ -30,8 +30,8 @@ describe("a link into the web UI", needsChromium, () => {
       await sees(page.locator(".check"), "connection refused");
     }));
 
-  it("names a page of Consul that is not built", () =>
-    visit(url("dc1/intentions"), {}, (page) => sees(page, "no pages for intentions")));
+  it("opens Intentions for a link to Consul's page", () =>
+    visit(url("dc1/intentions"), {}, (page) => sees(page, "No intentions yet")));
 
   it("opens Access for a link to Consul's pages of ACLs", () =>
     visit(url("dc1/acls/tokens"), {}, (page) => page.getByRole("heading", { level: 1, name: "Access" }).waitFor()));

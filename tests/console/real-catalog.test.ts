@@ -38,7 +38,7 @@ describe("the catalog of a real Consul", "missing" in peer ? { skip: peer.missin
 
       await page.locator(".todo a", { hasText: "web" }).click();
       await heading(page, "web");
-      assert.deepEqual(await page.getByRole("tab").allTextContents(), ["Instances 2", "Metadata", "JSON"]);
+      assert.deepEqual(await page.getByRole("tab").allTextContents(), ["Instances 2", "Topology", "Metadata", "JSON"]);
       await button(page, "Maintenance").click();
       await sees(page, "1 more cannot be changed from here.");
       await button(page, "Start maintenance").click();

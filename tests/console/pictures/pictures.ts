@@ -6,6 +6,7 @@ import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { root } from "../../support/program.ts";
 import { newProfile, type Visitor, visit } from "../support/browser.ts";
+import { fillIntentions, fillMesh } from "../support/mesh.ts";
 import { fillKeys, fillLocks } from "../support/shop-keys.ts";
 import { loseWorker, makeHistory, openShop, spoil } from "../support/shop.ts";
 import { Site } from "../support/site.ts";
@@ -86,6 +87,8 @@ try {
   // The failures need some age to be more than a line at the end of the timeline.
   if (options.readme) await setTimeout(8000);
   await takeAll(site, "troubled");
+  for (const fill of [fillMesh, fillIntentions]) await fill((path, body) => site.put(path, body));
+  await takeAll(site, "mesh");
 } finally {
   await site.stop();
 }

@@ -8,7 +8,7 @@ export interface Scene {
   readonly name: string;
   readonly path: string;
   /** The state of the shop. Default: "troubled". */
-  readonly when?: "empty" | "calm" | "troubled";
+  readonly when?: "empty" | "calm" | "troubled" | "mesh";
   /** Selectors that all match once the page has its data. */
   readonly ready: readonly string[];
   /** Runs when the page is ready, before the picture is taken. */
@@ -39,6 +39,16 @@ export const scenes: readonly Scene[] = [
   { name: "kv-import", path: "kv/", ready: [], act: previewImport },
   { name: "kv-conflict", path: `kv/${limitsKey}`, ready: [".src"], act: provokeConflict },
   { name: "locks", path: "locks", ready: ["td .name"] },
+  { name: "mesh-sidecar", path: "services/api", when: "mesh", ready: [".sidecar-note"] },
+  { name: "mesh-node", path: "nodes/mesh-2", when: "mesh", ready: [".labels"] },
+  { name: "mesh-topology", path: "services/api/topology", when: "mesh", ready: [".calls .effect"] },
+  { name: "mesh-intentions", path: "intentions?source=admin&destination=api", when: "mesh", ready: [".permissions"] },
+  { name: "mesh-intention", path: "intentions/admin/api", when: "mesh", ready: [".permissions"] },
+  { name: "mesh-new-intention", path: "intentions/create", when: "mesh", ready: [".seg"] },
+  { name: "mesh-config", path: "config", when: "mesh", ready: ["td .name"] },
+  { name: "mesh-refusal", path: "config/entries?new", when: "mesh", ready: [".typing"], act: provokeRefusal },
+  { name: "mesh-conflict", path: "config/entries/service-defaults/api", when: "mesh", ready: [".src"], act: overtakeEntry },
+  { name: "mesh-query", path: "config/queries?new", when: "mesh", ready: [".typing"], act: executeQuery },
   { name: "settings", path: "settings", ready: [".pick"] },
   { name: "login", path: "sign-in", ready: [], act: (page) => page.locator("input").fill("4c1e7b52-90d1-4f0e-b7ce-") },
 ];
@@ -49,6 +59,30 @@ async function provokeConflict(page: Page, site: Site): Promise<void> {
   await page.keyboard.press("Control+s");
   await page.locator(".diff").waitFor();
   await site.putKeys({ [limitsKey]: limits });
+}
+
+async function save(page: Page, definition: object): Promise<void> {
+  await page.locator("textarea").fill(JSON.stringify(definition, null, 2));
+  await page.keyboard.press("Control+s");
+}
+
+async function provokeRefusal(page: Page): Promise<void> {
+  await save(page, { Kind: "service-defaults", Name: "web", Protokol: "http" });
+  await page.locator(".banner").waitFor();
+}
+
+async function overtakeEntry(page: Page, site: Site): Promise<void> {
+  const entry = { Kind: "service-defaults", Name: "api", Protocol: "http" };
+  await page.locator(".bar .btn").last().click();
+  await site.put("/v1/config", { ...entry, Meta: { ticket: String(Date.now()) } });
+  await save(page, { ...entry, Protocol: "http2" });
+  await page.locator(".diff").waitFor();
+}
+
+async function executeQuery(page: Page): Promise<void> {
+  await save(page, { Name: `api-${Date.now() % 1000}`, Service: { Service: "api" } });
+  await page.locator("form .btn").click();
+  await page.locator(".found-instances a").first().waitFor();
 }
 
 async function previewImport(page: Page): Promise<void> {

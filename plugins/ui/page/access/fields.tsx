@@ -17,12 +17,12 @@ interface FieldProps<Value> {
   readonly onInput: (value: Value) => void;
 }
 
-export function Field({ label, value = "", onInput, ...rest }: FieldProps<string> & { placeholder?: string }) {
+export function Field({ label, value = "", onInput, ...rest }: FieldProps<string> & { placeholder?: string; list?: string }) {
   return (
     <label class="grow">
       <span class="small dim">{label}</span>
       <span class="field">
-        <input autocapitalize="off" value={value} onInput={(event) => onInput(event.currentTarget.value)} {...rest} />
+        <input type="text" autocapitalize="off" value={value} onInput={(event) => onInput(event.currentTarget.value)} {...rest} />
       </span>
     </label>
   );

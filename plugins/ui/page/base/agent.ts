@@ -7,7 +7,13 @@ import { settings } from "./settings.ts";
 import { pause } from "./time.ts";
 
 interface Self {
-  readonly Config: { readonly Datacenter: string; readonly NodeName: string; readonly Version: string; readonly Server: boolean };
+  readonly Config: {
+    readonly Datacenter: string;
+    readonly PrimaryDatacenter?: string;
+    readonly NodeName: string;
+    readonly Version: string;
+    readonly Server: boolean;
+  };
   readonly Stats?: { readonly build?: { readonly proconsul?: string }; readonly serf_lan?: { readonly encrypted?: string } };
   readonly Member?: { readonly Addr: string; readonly Port: number };
   readonly DebugConfig?: {
@@ -15,6 +21,7 @@ interface Self {
     readonly CAFile?: string;
     readonly CertFile?: string;
     readonly ConnectEnabled?: boolean;
+    readonly PrimaryDatacenter?: string;
     readonly DNSDomain?: string;
     readonly DNSPort?: number;
     readonly ReconnectTimeoutLAN?: string;

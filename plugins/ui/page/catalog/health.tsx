@@ -10,7 +10,6 @@ import { joined, type Period } from "./spans.ts";
 import { t } from "./words.ts";
 
 const pipsMax = 12;
-const tagsMax = 6;
 
 export function NameCell({ subject, text = subject.name, leads }: { subject: Subject; text?: string; leads?: boolean }) {
   return (
@@ -56,7 +55,7 @@ export function StateCell({ subject }: { subject: Subject }) {
   );
 }
 
-export function Tags({ tags }: { tags: readonly string[] }) {
+export function Tags({ tags, tagsMax = 6 }: { tags: readonly string[]; tagsMax?: number }) {
   const shown = [...tags.slice(0, tagsMax), ...(tags.length > tagsMax ? [`+${tags.length - tagsMax}`] : [])];
   return (
     <div class="cut no-phone">

@@ -16,7 +16,7 @@ export function InstanceButtons({ instance }: { instance: Instance }) {
 }
 
 /** The sidecars, the version and the tags of an instance. */
-export function InstanceLabels({ instance: { sidecars, record } }: { instance: Instance }) {
+export function InstanceLabels({ instance: { sidecars, record }, ...limit }: { instance: Instance; tagsMax?: number }) {
   const version = record.Meta?.["version"];
   return (
     <div class="row labels small dim">
@@ -27,7 +27,7 @@ export function InstanceLabels({ instance: { sidecars, record } }: { instance: I
         </span>
       ))}
       {version && <span class="cut brief">{t.version(visible(version))}</span>}
-      <Tags tags={record.Tags ?? []} />
+      <Tags tags={record.Tags ?? []} {...limit} />
     </div>
   );
 }
@@ -51,8 +51,8 @@ export function InstanceTable({
           {by === "node" ? visible(endpointOf(instance)) : instance.record.Port ? `:${instance.record.Port}` : ""}
         </div>
       </td>
-      <td class="max no-phone">
-        <InstanceLabels instance={instance} />
+      <td class="fit roomy">
+        <InstanceLabels instance={instance} tagsMax={1} />
       </td>
       <StateCell subject={instance} />
       {past && (
@@ -65,7 +65,11 @@ export function InstanceTable({
       </td>
     </>
   );
-  const columns = labels.map((label) => ({ label, unseen: true, class: label === t.lastDay ? "flat roomy" : "flat" }));
+  const columns = labels.map((label) => ({
+    label,
+    unseen: true,
+    class: label === t.lastDay || label === t.tags ? "flat roomy" : "flat",
+  }));
   return (
     <Table label={t.instances} columns={columns} rows={instances} keyOf={({ key }) => key} cells={cells} commands={commandsOf} />
   );

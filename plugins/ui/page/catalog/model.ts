@@ -134,7 +134,7 @@ export const causeOf = (health: Health): Health => (health === "down" || health 
 export const causesOf = ({ checks, health }: Rated): Check[] => checks.filter((check) => healthOf(check) === causeOf(health));
 export const keyOn = (node: string, id: string): string => `${node}\0${id}`;
 
-export function endpointOf({ address, record: { Port } }: Instance): string {
+export function endpointOf({ address, record: { Port } }: Pick<Instance, "address" | "record">): string {
   return Port ? `${address.includes(":") ? `[${address}]` : address}:${Port}` : address;
 }
 

@@ -18,10 +18,11 @@ function useStories({ changes }: Past): readonly Story[] | undefined {
   return useMemo(() => others && storiesOf([...changes, ...others].sort((a, b) => a.Index - b.Index)), [changes, others]);
 }
 
-/** True for the service itself, and for a key that has its name as a segment. */
+/** True for the service itself and its sidecars, and for a key that has its name as a segment. */
 function isAbout({ subject, name, consequences }: Story, service: Service): boolean {
   if (consequences.some((one) => isAbout(one, service))) return true;
-  return subject === "key" ? `/${name}/`.includes(`/${service.name}/`) : subject === "service" && name === service.name;
+  if (subject === "key") return `/${name}/`.includes(`/${service.name}/`);
+  return subject === "service" && (name === service.name || service.instances[0]?.sidecars[0]?.name === name);
 }
 
 const nodesOf = (instances: readonly Instance[]) => new Set<string | undefined>(instances.map(({ node }) => node.name));

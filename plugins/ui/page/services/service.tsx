@@ -1,3 +1,5 @@
+import type { ComponentChildren } from "preact";
+import { useEffect, useState } from "preact/hooks";
 import { features } from "../base/agent.ts";
 import { facts } from "../base/base.ts";
 import { datacenter, href, route } from "../base/router.ts";
@@ -6,21 +8,27 @@ import { durationText, now } from "../base/time.ts";
 import { figure } from "../base/words.ts";
 import { DetailHead } from "../catalog/detail.tsx";
 import { Since, Tags } from "../catalog/health.tsx";
-import { answers, type Catalog, causeOf, countOf, isTroubled, keyOn, type Service } from "../catalog/model.ts";
+import { answers, type Catalog, causeOf, countOf, healthyOf, isTroubled, keyOn, type Service } from "../catalog/model.ts";
 import { usePast, useSince } from "../catalog/past.ts";
 import { t as common } from "../catalog/words.ts";
-import { healthWords, Icon, Tabs, Undos } from "../parts/parts.ts";
+import { Failure, healthWords, Icon, Loading, Tabs, Undos } from "../parts/parts.ts";
 import { Aside, Json, Metadata } from "./aside.tsx";
 import { History, LeadUp } from "./history.tsx";
 import { Instances } from "./instances.tsx";
 import { linkAddress } from "./link-address.ts";
 import { t } from "./words.ts";
 
+const consulTabs = new Map([
+  ["tags", "metadata"],
+  ["intentions", "topology"],
+  ["upstreams", "topology"],
+]);
+
 /** Reads NAME/TAB or NAME/NODE/ID. Consul's own page writes NAME/instances/NODE/ID/TAB. */
 function readPlace(): { tab: string; chosen?: string } {
   const rest = route.value.rest.slice(1).filter(Boolean);
   const [first = "", second] = rest[0] === "instances" && rest.length > 2 ? rest.slice(1) : rest;
-  return second ? { tab: "", chosen: keyOn(first, second) } : { tab: first === "tags" ? "metadata" : first };
+  return second && rest[0] !== "intentions" ? { tab: "", chosen: keyOn(first, second) } : { tab: consulTabs.get(first) ?? first };
 }
 
 export function ServicePage({ service, catalog }: { service: Service; catalog: Catalog }) {
@@ -29,6 +37,7 @@ export function ServicePage({ service, catalog }: { service: Service; catalog: C
   const place = readPlace();
   const labels = {
     "": `${common.instances} ${figure(service.instances.length)}`,
+    topology: t.topology,
     ...(features.value.changes && { history: t.history }),
     metadata: t.metadata,
     json: "JSON",
@@ -49,24 +58,41 @@ export function ServicePage({ service, catalog }: { service: Service; catalog: C
       <Verdict service={service} since={since} />
       <Tabs tabs={tabs} />
       <Undos />
-      <div class="cols two">
-        <div class="stack">
-          {tab === "" && <Instances service={service} chosen={place.chosen} past={past} />}
-          {tab === "" && past && since && isTroubled(service) && <LeadUp service={service} past={past} since={since} />}
-          {tab === "history" && past && <History service={service} past={past} />}
-          {tab === "metadata" && <Metadata service={service} />}
-          {tab === "json" && <Json service={service} />}
+      {tab === "topology" ? (
+        <LoadedTopology service={service} catalog={catalog} />
+      ) : (
+        <div class="cols two">
+          <div class="stack">
+            {tab === "" && <Instances service={service} chosen={place.chosen} past={past} />}
+            {tab === "" && past && since && isTroubled(service) && <LeadUp service={service} past={past} since={since} />}
+            {tab === "history" && past && <History service={service} past={past} />}
+            {tab === "metadata" && <Metadata service={service} />}
+            {tab === "json" && <Json service={service} />}
+          </div>
+          <Aside service={service} />
         </div>
-        <Aside service={service} />
-      </div>
+      )}
     </>
   );
 }
 
-function Verdict({ service: { instances, health }, since }: { service: Service; since: number | undefined }) {
+/** Loads the code of the tab when it is first opened. */
+function LoadedTopology(props: { service: Service; catalog: Catalog }) {
+  const [loaded, setLoaded] = useState({ Tab: (_: typeof props): ComponentChildren => <Loading /> });
+  useEffect(() => {
+    void import("../intentions/topology.tsx").then(
+      ({ Topology }) => setLoaded({ Tab: Topology }),
+      (error) => setLoaded({ Tab: () => <Failure error={error} /> }),
+    );
+  }, []);
+  return <loaded.Tab {...props} />;
+}
+
+function Verdict({ service, since }: { service: Service; since: number | undefined }) {
+  const { instances, health } = service;
   if (health === "ok" || health === "lost") return <p class="dim verdict">{t.allPass(instances.length)}</p>;
   const cause = causeOf(health) as keyof typeof t.states;
-  const answering = instances.filter(answers).length;
+  const [answering, healthy] = [instances.filter(answers).length, healthyOf(service)];
   return (
     <p class="dim verdict">
       {cause !== health && <b>{t.verdict(healthWords[health])}</b>}
@@ -79,7 +105,7 @@ function Verdict({ service: { instances, health }, since }: { service: Service; 
           {t.lasting(durationText(now.value - since))}
         </>
       )}
-      {t.callersGet(answering, instances.length - answering)}
+      {answering > healthy ? t.meshGets(healthy, answering) : t.callersGet(answering, instances.length - answering)}
     </p>
   );
 }

@@ -12,10 +12,12 @@ export const t = words(
     weighted: (passing: number, warning: number) => `${passing} if passing, ${warning} if warning`,
     sidecarFails: {
       crit: "Its sidecar proxy is failing, so calls through the mesh do not reach this instance.",
+      starting: "Its sidecar proxy is starting, so calls through the mesh do not reach this instance yet.",
       warn: "Its sidecar proxy has a warning.",
       maint: "Its sidecar proxy is in maintenance, so calls through the mesh do not reach this instance.",
     } as Record<string, string>,
     dnsIgnores: " DNS for the service ignores the sidecar, and still returns the instance.",
+    topology: "Topology",
     history: "History",
     metadata: "Metadata",
     dashboard: "Dashboard",
@@ -42,6 +44,8 @@ export const t = words(
         ? ". Callers still get every instance."
         : `. DNS leaves ${out === 1 ? "it" : spelled(out)} out, so callers get the other ${spelled(n)}.`;
     },
+    meshGets: (n: number, inDns: number) =>
+      `. Calls through the mesh reach ${spelled(n)}; DNS ignores sidecars, and returns ${spelled(inDns)}.`,
     passingWith: (n: number) => `Passing, ${n === 0 ? "no check" : plural(n, "check")}`,
     openNode: (name: string) => `Open the node ${name}`,
     noResult: "The check has not reported a result yet.",
@@ -69,10 +73,12 @@ export const t = words(
     weighted: (passing, warning) => `正常时 ${passing}，警告时 ${warning}`,
     sidecarFails: {
       crit: "其 Sidecar 代理出现故障，经服务网格的调用无法到达此实例。",
+      starting: "其 Sidecar 代理正在启动，经服务网格的调用暂时无法到达此实例。",
       warn: "其 Sidecar 代理出现警告。",
       maint: "其 Sidecar 代理处于维护中，经服务网格的调用无法到达此实例。",
     },
     dnsIgnores: "此服务的 DNS 查询不考虑 Sidecar，仍会返回此实例。",
+    topology: "拓扑",
     history: "历史",
     metadata: "元数据",
     dashboard: "仪表盘",
@@ -94,6 +100,7 @@ export const t = words(
       if (n === 0) return "。调用方得不到任何地址。";
       return out === 0 ? "。调用方仍会得到全部实例。" : `。DNS 已将其排除，调用方只会得到另外 ${figure(n)} 个。`;
     },
+    meshGets: (n, inDns) => `。经服务网格的调用可到达 ${figure(n)} 个；DNS 不考虑 Sidecar，返回 ${figure(inDns)} 个。`,
     passingWith: (n) => `正常，${n} 项检查`,
     openNode: (name) => `打开节点 ${name}`,
     noResult: "此检查尚未上报结果。",

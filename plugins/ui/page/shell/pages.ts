@@ -20,6 +20,9 @@ export const pages = new Map<string, PageEntry>([
   ["access", { load: () => import("../access/access.tsx"), styled: true }],
   ["settings", { load: () => import("../settings/settings.tsx"), styled: true }],
   ["sign-in", { load: () => import("../sign-in/sign-in.tsx"), styled: true, bare: true }],
+  // The service mesh
+  ["intentions", { load: () => import("../intentions/intentions.tsx"), styled: true }],
+  ["config", { load: () => import("../config/config.tsx"), styled: true }],
   // The cluster
   ["cluster", { load: () => import("../cluster/cluster.tsx"), styled: true }],
   ["agent", { load: () => import("../agent/agent.tsx"), styled: true }],
@@ -33,6 +36,8 @@ export const sections = [
   ["nodes", "n"],
   ["kv", "k"],
   ["locks", "l"],
+  ["intentions", "i"],
+  ["config", "f"],
   ["access", "a"],
   ["cluster", "c"],
   ["agent", "m"],

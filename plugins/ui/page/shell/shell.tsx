@@ -117,8 +117,7 @@ function CurrentPage({ name }: { name: string }) {
   const [error] = useErrorBoundary((error) => reportError(error));
   const Page = loaded.value.get(name);
   useLayoutEffect(() => void load(name), [name]);
-  // Tutorials of Consul link to the page of intentions.
-  if (!pages.has(name)) return <h1>{name === "intentions" ? t.unbuilt : t.noPage}</h1>;
+  if (!pages.has(name)) return <h1>{t.noPage}</h1>;
   if (error) return <Broken error={error} />;
   return Page === undefined ? <Loading /> : <Page />;
 }

@@ -4,7 +4,7 @@ import { agentLost, scope } from "../base/agent.ts";
 import { call, statusOf } from "../base/api.ts";
 
 export interface Permission {
-  readonly Resource: "service" | "node" | "key" | "session" | "operator" | "acl";
+  readonly Resource: "service" | "node" | "key" | "session" | "operator" | "acl" | "intention" | "query";
   readonly Access: "read" | "write";
   /** A name. Without one, the question is about the empty prefix. */
   readonly Segment?: string;

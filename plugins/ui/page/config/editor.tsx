@@ -1,0 +1,166 @@
+/** One JSON document: read first, and edited on request. */
+import { signal } from "@preact/signals";
+import type { ComponentChildren } from "preact";
+import { useLayoutEffect, useState } from "preact/hooks";
+import { statusOf } from "../base/api.ts";
+import { useCommands } from "../base/commands.ts";
+import { useKeys } from "../base/keyboard.ts";
+import { datacenter } from "../base/router.ts";
+import { settings } from "../base/settings.ts";
+import { Comparison, Source, SourceInput } from "../kv/source.tsx";
+import { useMistake, Validity } from "../kv/value/validity.tsx";
+import { Details, explain } from "../parts/notices.tsx";
+import { attempt, Button, CommandButton, confirm, copyText, Mark } from "../parts/parts.ts";
+import type { Fields } from "./documents.ts";
+import { t } from "./words.ts";
+
+interface Draft {
+  /** The text from which the edit began. */
+  readonly base: string;
+  readonly text: string;
+}
+
+/** Drafts outlive a look at another page, but not the tab. */
+const drafts = signal<ReadonlyMap<string, Draft>>(new Map());
+const isUnsaved = (draft: Draft | undefined): boolean => draft !== undefined && draft.text !== draft.base;
+
+addEventListener("beforeunload", (event) => {
+  if ([...drafts.value.values()].some(isUnsaved)) event.preventDefault();
+});
+
+function setDraft(key: string, draft: Draft | undefined): void {
+  const changed = new Map(drafts.value);
+  if (draft === undefined) changed.delete(key);
+  else changed.set(key, draft);
+  drafts.value = changed;
+}
+
+const keyOf = (id: string): string => `${datacenter.value} ${id}`;
+
+interface DocumentProps {
+  /** Tells the drafts apart. */
+  readonly id: string;
+  /** The stored text, or the example of a new document. Undefined if there is none to show. */
+  readonly text: string | undefined;
+  /** Leaves the page of a new document, which has nothing to read. */
+  readonly cancel?: () => void;
+  /** Resolves with the stored text, and writes nothing, if that is no longer `base`. */
+  readonly save: (fields: Fields, base: string) => Promise<string | undefined>;
+  /** Stands in the place of a document without text or draft. */
+  readonly children?: ComponentChildren;
+}
+
+export function Document(props: DocumentProps) {
+  const { text, cancel } = props;
+  const key = keyOf(props.id);
+  const fresh = text === undefined ? undefined : { base: text, text };
+  const draft = settings.readOnly.value ? undefined : (drafts.value.get(key) ?? (cancel && fresh));
+  const edit = { label: t.edit, icon: "edit", key: "e", writes: true, run: () => setDraft(key, fresh) };
+  useCommands(fresh && !draft ? [edit] : []);
+  useLayoutEffect(() => () => void (isUnsaved(drafts.peek().get(key)) || setDraft(key, undefined)), [key]);
+  if (draft) return <Editor key={key} {...props} draftKey={key} draft={draft} />;
+  if (text === undefined) return props.children;
+  return (
+    <section class="card edit document">
+      <div class="bar">
+        <span class="grow small dim">JSON</span>
+        <Button class="tiny bare" icon="copy" onClick={() => copyText(text)}>
+          {t.copy}
+        </Button>
+        <CommandButton class="tiny" command={edit}>
+          {t.edit}
+        </CommandButton>
+      </div>
+      <Source label={t.definition} text={text} format="JSON" />
+    </section>
+  );
+}
+
+function parse(text: string): Fields {
+  let fields: unknown;
+  try {
+    fields = JSON.parse(text);
+  } catch {
+    throw new Error(t.notJson);
+  }
+  if (typeof fields !== "object" || fields === null || Array.isArray(fields)) throw new Error(t.notObject);
+  return fields as Fields;
+}
+
+function Editor({ draftKey, draft, cancel, save }: DocumentProps & { draftKey: string; draft: Draft }) {
+  const mistake = useMistake(draft.text, "JSON");
+  const [refusal, setRefusal] = useState<unknown>();
+  const [theirs, setTheirs] = useState<string>();
+  const end = async () => {
+    setDraft(draftKey, undefined);
+    cancel?.();
+  };
+  const close = () =>
+    isUnsaved(draft) ? confirm({ title: t.askDiscard, body: t.discardBody, action: t.discard, run: end }) : end();
+  const submit = async (base = draft.base) => {
+    setRefusal(undefined);
+    try {
+      const stored = await save(parse(draft.text), base);
+      setTheirs(stored);
+      if (stored === undefined) setDraft(draftKey, undefined);
+    } catch (error) {
+      setRefusal(error);
+    }
+  };
+  useKeys({ "Mod+s": () => attempt({ writes: true, run: submit }), Escape: close });
+  return (
+    <section class="card edit document">
+      <div class="bar">
+        <span class="grow small dim">{isUnsaved(draft) ? t.unsaved : "JSON"}</span>
+        <Button class="tiny bare" onClick={close}>
+          {t.cancel}
+        </Button>
+        <Button class="tiny main" writes busy={t.saving} onClick={submit}>
+          {t.save}
+        </Button>
+      </div>
+      {refusal !== undefined && <Refusal error={refusal} />}
+      {theirs !== undefined && <Conflict theirs={theirs} mine={draft.text} overwrite={() => submit(theirs)} />}
+      <SourceInput
+        label={t.definition}
+        text={draft.text}
+        format="JSON"
+        marks={new Map(mistake && [[mistake.line - 1, "both"]])}
+        onInput={(text) => setDraft(draftKey, { ...draft, text })}
+      />
+      <div class="bar last">
+        <Validity format="JSON" mistake={mistake} />
+      </div>
+    </section>
+  );
+}
+
+/** Consul answers a wrong definition with 400 or 500, and its text is the explanation. */
+function Refusal({ error }: { error: unknown }) {
+  const explained = explain(error);
+  const isVerdict = [400, 500].includes(statusOf(error) ?? 0) && !/No cluster leader/.test(explained.details);
+  return (
+    <div class="banner crit" role="alert">
+      <Mark health="crit" />
+      <div class="grow">
+        {isVerdict ? t.refused : explained.text}
+        {isVerdict ? <pre>{explained.details}</pre> : <Details {...explained} />}
+      </div>
+    </div>
+  );
+}
+
+function Conflict({ theirs, mine, overwrite }: { theirs: string; mine: string; overwrite: () => unknown }) {
+  return (
+    <>
+      <div class="banner row wrap" role="alert">
+        <Mark health="warn" />
+        <span class="grow">{t.overtaken}</span>
+        <Button class="tiny" writes onClick={overwrite}>
+          {t.overwrite}
+        </Button>
+      </div>
+      <Comparison path=".json" texts={{ before: theirs, after: mine }} labels={{ before: t.theirs, after: t.mine }} />
+    </>
+  );
+}

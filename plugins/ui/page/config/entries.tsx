@@ -1,0 +1,196 @@
+import { useRef } from "preact/hooks";
+import { Select } from "../access/fields.tsx";
+import { call, request } from "../base/api.ts";
+import { type Live, useLive } from "../base/live.ts";
+import { href, navigate, route, setQuery } from "../base/router.ts";
+import { shellWord, visible } from "../base/words.ts";
+import { Card, Facts } from "../catalog/detail.tsx";
+import { compareNames } from "../catalog/model.ts";
+import { Copy, Empty, Failure, Loading, NoPermission, notify, Pending } from "../parts/parts.ts";
+import { useDenied } from "../sign-in/access.ts";
+import { type Entry, examples, type Fields, fieldOf, kinds, nameOf, textOf } from "./documents.ts";
+import { Document } from "./editor.tsx";
+import { entryPath, inPrimary, isUnknownKind } from "./entry-api.ts";
+import { DocumentHead, List, ListHead } from "./frame.tsx";
+import { t } from "./words.ts";
+
+const pageOf = (kind: string, name: string): string => href(["config", "entries", kind, name]);
+const readRule = 'service_prefix "" { policy = "read" }';
+const listInterval = 10_000;
+
+/**
+ * The lists of the kinds that the agent knows. Consul documents no list of all kinds, and a browser
+ * has too few connections to block on each, so the page polls.
+ */
+function useKinds(): ReadonlyMap<string, Live<Entry[]>> {
+  const unknown = useRef(new Set<string>()).current;
+  const lists = kinds.map((kind) => {
+    const live = useLive<Entry[]>(unknown.has(kind) ? undefined : `config/${kind}`, { every: listInterval });
+    if (live.data === null || (live.error && isUnknownKind(live.error))) unknown.add(kind);
+    return [kind, live] as const;
+  });
+  return new Map(lists.filter(([kind]) => !unknown.has(kind)));
+}
+
+function summaryOf(entry: Entry): string {
+  const { Kind: _kind, Name: _name, ...fields } = JSON.parse(textOf(entry));
+  return Object.entries(fields)
+    .filter(([, value]) => value && JSON.stringify(value) !== "{}")
+    .map(([name, value]) => {
+      if (Array.isArray(value))
+        return `${name}: ${
+          value
+            .map((one) => one?.Name ?? one?.Port ?? one?.Weight)
+            .filter(Boolean)
+            .join(", ") || value.length
+        }`;
+      return `${name}: ${typeof value === "object" ? Object.keys(value as object).join(", ") : value}`;
+    })
+    .join(" · ");
+}
+
+export function Entries() {
+  const known = useKinds();
+  const lists = [...known.values()];
+  const partial = useDenied("service") || lists.some(({ filtered, error }) => filtered || error?.status === 403);
+  if (route.value.query.has("new")) return <NewEntry known={[...known.keys()]} />;
+  const failure = lists.find(({ error }) => error && error.status !== 403)?.error;
+  const rows = lists
+    .flatMap(({ data }) => (data ?? []).toSorted((a, b) => compareNames(nameOf(a), nameOf(b))))
+    .map((entry) => ({
+      address: pageOf(entry.Kind, nameOf(entry)),
+      texts: [nameOf(entry), entry.Kind, summaryOf(entry)] as const,
+    }));
+  const content = () => {
+    if (lists.length === 0) return <Empty icon="config" title={t.unavailable.entries} />;
+    if (lists.some(({ data, error }) => !data && !error)) return <Loading />;
+    if (rows.length > 0) return <List tab="entries" rows={rows} partial={partial} />;
+    if (failure) return null;
+    if (partial) return <NoPermission things={t.things.entries} rule={readRule} />;
+    return (
+      <Empty icon="config" title={t.none.entries}>
+        <p class="dim">{t.purpose.entries}</p>
+      </Empty>
+    );
+  };
+  return (
+    <>
+      <ListHead tab="entries" creates={lists.length > 0} />
+      <div class="stack">
+        {failure && <Failure error={failure} />}
+        {content()}
+      </div>
+    </>
+  );
+}
+
+function identityOf(fields: Fields): { kind: string; name: string } {
+  const kind = fieldOf(fields, "Kind");
+  const name = kind === "mesh" ? kind : fieldOf(fields, "Name");
+  if (typeof kind !== "string" || typeof name !== "string" || !kind || !name) throw new Error(t.needsIdentity);
+  return { kind, name };
+}
+
+const put = (body: Fields, cas: number) => call<boolean>("PUT", "config", { query: { ...inPrimary(), cas }, body });
+
+function NewEntry({ known }: { known: readonly string[] }) {
+  const Kind = known.find((kind) => kind === route.value.query.get("kind")) ?? "service-defaults";
+  const save = async (fields: Fields) => {
+    const { kind, name } = identityOf(fields);
+    if (!(await put(fields, 0))) throw new Error(t.exists(kind, visible(name)));
+    navigate(pageOf(kind, name), { replace: true });
+    notify({ text: t.saved(visible(name)) });
+    return undefined;
+  };
+  const options = known.filter((kind) => kind in examples).map((kind) => [kind, kind] as const);
+  return (
+    <>
+      <DocumentHead tab="entries" title={t.create.entries} />
+      <div class="cols two config">
+        <div class="stack">
+          <Select label={t.kind} value={Kind} options={options} onInput={(kind) => setQuery({ new: "entry", kind })} />
+          <Document
+            id={`new ${Kind}`}
+            text={textOf({ Kind, ...examples[Kind] })}
+            save={save}
+            cancel={() => navigate(href(["config"]))}
+          />
+        </div>
+        <p class="dim">
+          {t.kinds[Kind]} {t.example}
+        </p>
+      </div>
+    </>
+  );
+}
+
+async function readCurrent(path: string): Promise<Entry> {
+  const response = await request("GET", path, { query: inPrimary(), accept: [404] });
+  if (!response.ok) throw new Error(t.deletedMeanwhile);
+  return response.json();
+}
+
+export function EntryPage({ kind, name }: { kind: string; name: string }) {
+  const path = entryPath(kind, name);
+  const live = useLive<Entry>(path);
+  const text = live.data ? textOf(live.data) : undefined;
+  const save = async (fields: Fields, base: string) => {
+    const [current, typed] = [await readCurrent(path), identityOf(fields)];
+    if (typed.kind !== current.Kind || typed.name !== nameOf(current)) throw new Error(t.fixedIdentity);
+    if (textOf(current) !== base) return textOf(current);
+    if (!(await put(fields, current.ModifyIndex))) return textOf(await readCurrent(path));
+    notify({ text: t.saved(visible(name)) });
+    return undefined;
+  };
+  const run = async () => {
+    // Consul 1.8 ignores `cas` in a deletion, and our agent under its servers refuses it.
+    const current = await readCurrent(path);
+    const remove = (cas?: number) => call("DELETE", path, { query: { ...inPrimary(), cas } });
+    const done =
+      textOf(current) === text &&
+      (await remove(current.ModifyIndex).catch((error) => (error.status === 501 ? remove() : Promise.reject(error))));
+    if (done === false) throw new Error(t.changedMeanwhile);
+  };
+  const warning = kind === "service-intentions" ? t.intentionsLoss : t.entryLoss;
+  return (
+    <>
+      <DocumentHead tab="entries" title={visible(name)} deletion={text === undefined ? undefined : { warning, run }}>
+        <span class="tag">{visible(kind)}</span>
+      </DocumentHead>
+      <div class="cols two config">
+        <Document id={path} text={text} save={save}>
+          {live.data === null ? (
+            <Empty icon="search" title={t.gone.entries} />
+          ) : (
+            <Pending live={live} things={t.things.entries} rule={readRule} />
+          )}
+        </Document>
+        {live.data && <About entry={live.data} />}
+      </div>
+    </>
+  );
+}
+
+function About({ entry }: { entry: Entry }) {
+  const name = nameOf(entry);
+  const service = /^service-|-gateway$/.test(entry.Kind) && name !== "*" && (
+    <a class="link" href={href(["services", name])}>
+      {visible(name)}
+    </a>
+  );
+  return (
+    <Card title={t.about}>
+      <div class="pad stack">
+        {t.kinds[entry.Kind] && <p class="dim">{t.kinds[entry.Kind]}</p>}
+        {JSON.stringify(entry).includes('"LegacyID"') && <p>{t.hasIds}</p>}
+        <Copy long text={`consul config read -kind ${shellWord(entry.Kind)} -name ${shellWord(name)}`} />
+      </div>
+      <Facts
+        facts={[
+          [t.service, service],
+          ["ModifyIndex", entry.ModifyIndex],
+        ]}
+      />
+    </Card>
+  );
+}

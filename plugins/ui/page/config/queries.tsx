@@ -1,0 +1,193 @@
+import { useState } from "preact/hooks";
+import { Field } from "../access/fields.tsx";
+import { self } from "../base/agent.ts";
+import { call, request } from "../base/api.ts";
+import { useLive } from "../base/live.ts";
+import { atHome, datacenter, href, navigate, route } from "../base/router.ts";
+import { visible } from "../base/words.ts";
+import { Card, type Fact, Facts } from "../catalog/detail.tsx";
+import { type Check, compareNames, endpointOf, rate, type ServiceRecord } from "../catalog/model.ts";
+import { Button, Empty, Mark, NoPermission, notify, Pending } from "../parts/parts.ts";
+import { useDenied } from "../sign-in/access.ts";
+import { exampleQuery, type Fields, hiddenToken, type PreparedQuery, textOf, withToken } from "./documents.ts";
+import { Document } from "./editor.tsx";
+import { DocumentHead, List, ListHead } from "./frame.tsx";
+import { t } from "./words.ts";
+
+const readRule = 'query_prefix "" { policy = "read" }';
+const pageOf = (id: string): string => href(["config", "queries", id]);
+const pathOf = (id: string): string => `query/${encodeURIComponent(id)}`;
+const isTemplate = ({ Template }: PreparedQuery): boolean => Boolean(Template?.Type);
+const titleOf = (query: PreparedQuery): string => (isTemplate(query) ? `${query.Name}*` : query.Name || query.ID);
+
+export function Queries() {
+  const live = useLive<PreparedQuery[]>("query");
+  const partial = useDenied("query") || live.filtered === true;
+  if (route.value.query.has("new")) return <NewQuery />;
+  const content = () => {
+    if (live.data === null || live.error?.status === 501) return <Empty icon="config" title={t.unavailable.queries} />;
+    if (live.data === undefined) return <Pending live={live} things={t.things.queries} rule={readRule} />;
+    const rows = live.data.map((query) => {
+      const notes = [isTemplate(query) && t.template, query.Session && t.withSession, query.Token && t.withToken];
+      return {
+        address: pageOf(query.ID),
+        texts: [titleOf(query), query.Service.Service, notes.filter(Boolean).join(", ")] as const,
+      };
+    });
+    if (rows.length > 0)
+      return <List tab="queries" rows={rows.sort((a, b) => compareNames(a.texts[0], b.texts[0]))} partial={partial} />;
+    if (partial) return <NoPermission things={t.things.queries} rule={readRule} />;
+    return (
+      <Empty icon="config" title={t.none.queries}>
+        <p class="dim">{t.purpose.queries}</p>
+      </Empty>
+    );
+  };
+  return (
+    <>
+      <ListHead tab="queries" creates={Boolean(live.data)} />
+      {content()}
+    </>
+  );
+}
+
+function NewQuery() {
+  const save = async (body: Fields) => {
+    const { ID } = await call<{ ID: string }>("POST", "query", { body });
+    navigate(pageOf(ID), { replace: true });
+    notify({ text: t.created });
+    return undefined;
+  };
+  return (
+    <>
+      <DocumentHead tab="queries" title={t.create.queries} />
+      <div class="cols two config">
+        <Document id="new query" text={textOf(exampleQuery)} save={save} cancel={() => navigate(href(["config", "queries"]))} />
+        <p class="dim">
+          {t.purpose.queries} {t.example}
+        </p>
+      </div>
+    </>
+  );
+}
+
+/** The API has no check-and-set for queries, so the page compares just before it writes. */
+async function readCurrent(id: string): Promise<PreparedQuery> {
+  const response = await request("GET", pathOf(id), { accept: [404] });
+  if (!response.ok) throw new Error(t.deletedMeanwhile);
+  return (await response.json())[0];
+}
+
+export function QueryPage({ id }: { id: string }) {
+  const live = useLive<PreparedQuery[]>(pathOf(id));
+  const query = live.data?.[0];
+  const text = query && textOf(query);
+  const title = visible(query ? titleOf(query) : id);
+  const save = async (fields: Fields, base: string) => {
+    // The user may choose another datacenter while the read is under way.
+    const dc = datacenter.value;
+    const current = await readCurrent(id);
+    if (textOf(current) !== base) return textOf(current);
+    const body = withToken(fields, current);
+    if (body === undefined) throw new Error(t.tokenHidden);
+    await call("PUT", pathOf(id), { query: { dc }, body: { ...body, ID: id } });
+    notify({ text: t.saved(title) });
+    return undefined;
+  };
+  const run = async () => {
+    if (textOf(await readCurrent(id)) !== text) throw new Error(t.changedMeanwhile);
+    await call("DELETE", pathOf(id));
+  };
+  return (
+    <>
+      <DocumentHead tab="queries" title={title} deletion={query && { warning: t.queryLoss, run }} />
+      <div class="cols two config">
+        <Document id={pathOf(id)} text={text} save={save}>
+          {live.data === null ? (
+            <Empty icon="search" title={t.gone.queries} />
+          ) : (
+            <Pending live={live} things={t.things.queries} rule={readRule} />
+          )}
+        </Document>
+        {query && (
+          <div class="stack">
+            <Execution key={text} query={query} />
+            <About query={query} />
+          </div>
+        )}
+      </div>
+    </>
+  );
+}
+
+function About({ query }: { query: PreparedQuery }) {
+  const { ID, Name, Token } = query;
+  const domain = self.value?.DebugConfig?.DNSDomain?.replace(/\.$/, "") ?? "consul";
+  const dnsName = [isTemplate(query) ? `${Name}*` : Name || ID, "query", ...(atHome.value ? [] : [datacenter.value]), domain];
+  const facts: Fact[] = [
+    ["ID", <code key="id">{ID}</code>],
+    ["DNS", <code key="dns">{visible(dnsName.join("."))}</code>],
+    [t.token, Token === "" ? t.noToken : Token === hiddenToken ? t.tokenHidden : t.tokenKept],
+  ];
+  return (
+    <Card title={t.about}>
+      <Facts facts={facts} />
+    </Card>
+  );
+}
+
+interface Result {
+  readonly Service: string;
+  readonly Datacenter: string;
+  readonly Failovers: number;
+  readonly Nodes:
+    | readonly {
+        readonly Node: { Node: string; Address: string };
+        readonly Service: ServiceRecord;
+        readonly Checks: Check[] | null;
+      }[]
+    | null;
+}
+
+const instancesMax = 50;
+
+function Execution({ query }: { query: PreparedQuery }) {
+  const [name, setName] = useState(query.Name);
+  const [result, setResult] = useState<Result>();
+  const execute = async () => {
+    setResult(undefined);
+    // A template has no meaning under its ID.
+    setResult(await call<Result>("GET", `${pathOf(isTemplate(query) ? name : query.ID)}/execute`));
+  };
+  const fault = isTemplate(query) && (name === "" || !name.toLowerCase().startsWith(query.Name.toLowerCase()));
+  const instances = result?.Nodes ?? [];
+  return (
+    <Card title={t.result}>
+      <form class="pad stack">
+        {isTemplate(query) && <Field label={t.askedName} value={name} onInput={setName} />}
+        <p>
+          <Button icon="play" submits off={fault ? t.needsPrefix(visible(query.Name)) : undefined} onClick={execute}>
+            {t.execute}
+          </Button>
+        </p>
+      </form>
+      <div class="pad stack found-instances" role="status">
+        {result && (
+          <p>
+            {t.found(instances.length, visible(result.Service), visible(result.Datacenter))}{" "}
+            {result.Failovers > 0 && t.failovers(result.Failovers)} {instances.length > instancesMax && t.firstOnly(instancesMax)}
+          </p>
+        )}
+        {instances.slice(0, instancesMax).map(({ Node, Service, Checks }, at) => (
+          <div key={at} class="row">
+            <Mark health={rate(Checks ?? [])} spoken />
+            <a class="link cut grow" href={href(["services", Service.Service, Node.Node, Service.ID], {}, result?.Datacenter)}>
+              {visible(Node.Node)}
+            </a>
+            <code class="cut dim">{visible(endpointOf({ address: Service.Address || Node.Address, record: Service }))}</code>
+          </div>
+        ))}
+      </div>
+    </Card>
+  );
+}

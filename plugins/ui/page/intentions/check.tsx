@@ -1,0 +1,85 @@
+/** "May A call B, and why". The address holds the question as `source` and `destination`. */
+import { useState } from "preact/hooks";
+import { Card, Field } from "../access/fields.tsx";
+import { route, setQuery } from "../base/router.ts";
+import { visible } from "../base/words.ts";
+import { Button, Failure } from "../parts/parts.ts";
+import { EffectMark, IntentionLink, Permissions, serviceNames } from "./marks.tsx";
+import { applying, effectOf, isBetween, type Pair } from "./model.ts";
+import { pageOf, useCheck, useMatch } from "./store.ts";
+import { t } from "./words.ts";
+
+export function Check() {
+  const [SourceName = "", DestinationName = ""] = ["source", "destination"].map((name) => route.value.query.get(name) ?? "");
+  const [form, setForm] = useState({ source: SourceName, destination: DestinationName });
+  const [source, destination] = [form.source.trim(), form.destination.trim()];
+  // An answer must not stand under another question.
+  const isAsked = source !== "" && destination !== "" && source === SourceName && destination === DestinationName;
+  const fault = !source || !destination ? t.needsNames : [source, destination].includes("*") ? t.noWildcard : undefined;
+  return (
+    <Card title={t.mayIt}>
+      <form class="stack">
+        {(["source", "destination"] as const).map((end) => (
+          <Field
+            key={end}
+            label={t[end]}
+            list={serviceNames}
+            value={form[end]}
+            onInput={(name) => setForm({ ...form, [end]: name })}
+          />
+        ))}
+        <p>
+          <Button submits off={fault} onClick={() => setQuery({ source, destination })}>
+            {t.check}
+          </Button>
+        </p>
+      </form>
+      <div class="stack answer" role="status">
+        {isAsked && !fault && <Answer pair={{ SourceName, DestinationName }} />}
+      </div>
+    </Card>
+  );
+}
+
+function Answer({ pair }: { pair: Pair }) {
+  const matched = useMatch("destination", pair.DestinationName);
+  const [deciding, ...overruled] = applying(pair, matched.data ?? [], "destination");
+  const checked = useCheck(deciding === undefined && (matched.data || matched.error) ? pair : undefined);
+  const effect = deciding ? effectOf(deciding) : checked.data;
+  if (!effect) return checked.error ? <Failure error={checked.error} /> : null;
+  return (
+    <>
+      <p>
+        <EffectMark effect={effect} text={t.answers[effect](visible(pair.SourceName), visible(pair.DestinationName))} />
+      </p>
+      {deciding ? (
+        <p class="dim">
+          {t.decidedBy[0]}
+          <IntentionLink intention={deciding} />
+          {t.decidedBy[1]}
+          {t.withPrecedence(deciding.Precedence)}
+        </p>
+      ) : (
+        <p class="dim">{matched.data ? t.byDefault : t.reasonUnknown}</p>
+      )}
+      {deciding && <Permissions intention={deciding} />}
+      {overruled.length > 0 && (
+        <ul class="small dim overruled">
+          <li>{t.overruled}</li>
+          {overruled.map((one) => (
+            <li key={pageOf(one)}>
+              <IntentionLink intention={one} /> · {t.actions[effectOf(one)]} · {t.precedence} {one.Precedence}
+            </li>
+          ))}
+        </ul>
+      )}
+      {matched.data && !(deciding && isBetween(deciding, pair)) && (
+        <p>
+          <a class="link" href={pageOf(pair)}>
+            {t.createFor}
+          </a>
+        </p>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,202 @@
+import { useState } from "preact/hooks";
+import { Field } from "../access/fields.tsx";
+import { type Command, useCommands } from "../base/commands.ts";
+import { href, navigate, route } from "../base/router.ts";
+import { settings } from "../base/settings.ts";
+import { visible } from "../base/words.ts";
+import { type Fact, Facts, metaFacts } from "../catalog/detail.tsx";
+import { Button, Choice, CommandButton, confirm, Empty, Icon, notify, Pending } from "../parts/parts.ts";
+import { EffectMark, Permissions, ServiceNames, serviceNames, titleOf } from "./marks.tsx";
+import { type Action, effectOf, everything, type Intention, isBetween, type Pair, peerOf, successorsOf } from "./model.ts";
+import { type Changes, change, contentOf, create, readRule, useCheck, useMatch } from "./store.ts";
+import { t } from "./words.ts";
+
+/** `named` is undefined if the user is to type the names. */
+export function Editor({ named, peer }: { named: Pair | undefined; peer: string }) {
+  const live = useMatch("destination", named?.DestinationName);
+  const saved = named && live.data?.find((one) => isBetween(one, named) && peerOf(one) === peer);
+  const title = named ? titleOf(named, peer) : t.create;
+  const remove = saved && deletion(saved);
+  useCommands(remove ? [remove] : []);
+  const content = () => {
+    if (live.data === null) return <Empty icon="intentions" title={t.unavailable} />;
+    if (named && !live.data) return <Pending live={live} things={t.things} rule={readRule(named.DestinationName)} />;
+    if (peer && !saved) return <Empty icon="search" title={t.gone} />;
+    return (
+      <div class="cols two intentions">
+        <Form named={named} saved={saved} />
+        {saved && <About intention={saved} />}
+      </div>
+    );
+  };
+  return (
+    <>
+      <div class="crumb">
+        <a href={href(["intentions"])}>{t.title}</a>
+        <Icon name="right" />
+        <span class="cut">{title}</span>
+      </div>
+      <div class="head">
+        <h1 class="grow">{title}</h1>
+        <CommandButton class="risk" command={remove}>
+          {t.delete}…
+        </CommandButton>
+      </div>
+      {content()}
+    </>
+  );
+}
+
+/** Holds only the user's changes, with the version that they began from. */
+function Form({ named, saved }: { named: Pair | undefined; saved: Intention | undefined }) {
+  const [typed, setTyped] = useState({ SourceName: "", DestinationName: "" });
+  const [draft, setDraft] = useState<{ base: Intention | undefined; changes: Changes }>();
+  const base = draft ? draft.base : saved;
+  const { SourceName, DestinationName } = named ?? typed;
+  const pair = { SourceName: SourceName.trim(), DestinationName: DestinationName.trim() };
+  const shown = { ...base, ...draft?.changes };
+  const edit = (more: Changes) => setDraft({ base, changes: { ...draft?.changes, ...more } });
+  const isOvertaken = (base && contentOf(base)) !== (saved && contentOf(saved));
+  const fault = () => {
+    if (!pair.SourceName || !pair.DestinationName) return t.needsNames;
+    return base ? (draft ? undefined : t.unchanged) : shown.Action ? undefined : t.needsAction;
+  };
+  const save = async () => {
+    await (base ? change(base, draft?.changes ?? {}) : create(pair, draft?.changes ?? {}));
+    notify({ text: t.saved(titleOf(pair)) });
+    leave();
+  };
+  const end = (field: keyof Pair, label: string) => (
+    <Field
+      label={label}
+      list={serviceNames}
+      placeholder={t.nameHint}
+      value={typed[field]}
+      onInput={(name) => setTyped({ ...typed, [field]: name })}
+    />
+  );
+  return (
+    <section class="card">
+      <form class="pad stack">
+        <fieldset class="stack" disabled={settings.readOnly.value}>
+          {named && !base && <p class="dim">{t.absent}</p>}
+          {!named && (
+            <div class="row wrap">
+              {end("SourceName", t.source)}
+              {end("DestinationName", t.destination)}
+              <ServiceNames />
+            </div>
+          )}
+          {!base?.Permissions?.length && <ActionChoice value={shown.Action} onChange={(Action) => edit({ Action })} />}
+          {base && <Layer7 intention={base} />}
+          <Field label={t.description} value={shown.Description} onInput={(Description) => edit({ Description })} />
+        </fieldset>
+        {isOvertaken && (
+          <div class="banner row wrap" role="alert">
+            <span class="grow">{t.overtaken}</span>
+            <Button class="tiny" onClick={() => setDraft(undefined)}>
+              {t.showCurrent}
+            </Button>
+          </div>
+        )}
+        <div class="row">
+          <Button class="main" writes submits off={fault()} onClick={save}>
+            {t.save}
+          </Button>
+          <Button onClick={leave}>{t.cancel}</Button>
+        </div>
+      </form>
+    </section>
+  );
+}
+
+/** Returns to the list or the topology from which the user came. */
+function leave(): void {
+  if (history.state?.from) history.back();
+  else navigate(href(["intentions"]), { replace: true });
+}
+
+function ActionChoice({ value, onChange }: { value: Intention["Action"]; onChange: (action: Action) => void }) {
+  const options = (["allow", "deny"] as const).map((action) => [action, <EffectMark key={action} effect={action} />] as const);
+  return (
+    <div>
+      <p class="small dim">{t.action}</p>
+      <Choice label={t.action} value={value as Action} options={options} onChange={onChange} />
+    </div>
+  );
+}
+
+function Layer7({ intention }: { intention: Intention }) {
+  if (effectOf(intention) !== "l7") return null;
+  return (
+    <div class="stack answer">
+      <h2>{t.actions.l7}</h2>
+      <Permissions intention={intention} />
+      {!intention.ID && (
+        <p class="small">
+          <a class="link" href={href(["config", "entries", "service-intentions", intention.DestinationName])}>
+            {t.editInEntry}
+          </a>
+        </p>
+      )}
+    </div>
+  );
+}
+
+function About({ intention }: { intention: Intention }) {
+  const { ID, Precedence, Meta = null, SourceName, DestinationName } = intention;
+  const link = (address: readonly string[], text: string) => (
+    <a class="link" href={href(address)}>
+      {visible(text)}
+    </a>
+  );
+  const service = (name: string) => (name === "*" ? t.allServices : link(["services", name, "topology"], name));
+  const facts: Fact[] = [
+    [t.source, peerOf(intention) ? visible(SourceName) : service(SourceName)],
+    [t.destination, service(DestinationName)],
+    [t.precedence, Precedence],
+    ["ID", ID && <code key="id">{ID}</code>],
+    [t.entry, !ID && link(["config", "entries", "service-intentions", DestinationName], DestinationName)],
+    ...metaFacts(Meta),
+  ];
+  return (
+    <section class="card" aria-label={t.about}>
+      <Facts facts={facts} />
+    </section>
+  );
+}
+
+export function deletion(intention: Intention): Command {
+  const title = titleOf(intention, peerOf(intention));
+  const run = async () => {
+    await change(intention, undefined);
+    if (route.value.rest[0]) navigate(href(["intentions"]), { replace: true });
+    notify({ text: t.deleted(title) });
+  };
+  const ask = () => confirm({ title: t.askDelete(title), body: <Afterwards intention={intention} />, action: t.delete, run });
+  return { label: t.deleteIt(title), icon: "trash", key: "d", writes: true, risk: true, run: ask };
+}
+
+const successorsMax = 5;
+
+/** Names the intentions that take over, because deleting a denial may open a service. */
+function Afterwards({ intention }: { intention: Intention }) {
+  const { SourceName, DestinationName } = intention;
+  const matched = useMatch("destination", peerOf(intention) ? undefined : DestinationName).data;
+  const successors = successorsOf(intention, matched ?? []);
+  const isCovered = successors.some((one) => one.SourceName === "*" || one.SourceName === SourceName);
+  // While the intention * → * exists, no request tells the default policy.
+  const fallback = useCheck(matched && !isCovered && !isBetween(intention, everything) ? everything : undefined).data;
+  return (
+    <>
+      {successors.slice(0, successorsMax).map((one) => (
+        <p key={titleOf(one)}>{t.thenBy(titleOf(one), t.actions[effectOf(one)])}</p>
+      ))}
+      {successors.length > successorsMax && <p>{t.firstOf(successorsMax, successors.length)}</p>}
+      {matched && !isCovered && <p>{t.thenDefault(fallback && t.actions[fallback])}</p>}
+      <p>
+        {intention.Permissions?.length ? t.permissionsLost : ""} {t.final}
+      </p>
+    </>
+  );
+}

@@ -1,0 +1,72 @@
+/** The small parts that the list, the form, the check and the topology share. */
+import { visible } from "../base/words.ts";
+import { useCatalog } from "../catalog/catalog.ts";
+import { Icon } from "../parts/parts.ts";
+import { conditionsOf, type Effect, type Intention, type Pair, peerOf } from "./model.ts";
+import { pageOf } from "./store.ts";
+import { t } from "./words.ts";
+
+const icons = { allow: "check", deny: "x", l7: "settings" };
+
+/** `text` replaces the name of the action. */
+export function EffectMark({ effect, text = t.actions[effect] }: { effect: Effect; text?: string }) {
+  return (
+    <span class={`state effect ${effect}`}>
+      <Icon name={icons[effect]} />
+      {text}
+    </span>
+  );
+}
+
+export const endText = (name: string, peer = ""): string =>
+  (name === "*" ? t.allServices : visible(name)) + (peer && t.ofPeer(visible(peer)));
+
+export const titleOf = ({ SourceName, DestinationName }: Pair, peer = ""): string =>
+  `${visible(SourceName)}${peer && t.ofPeer(visible(peer))} → ${visible(DestinationName)}`;
+
+export function IntentionLink({ intention }: { intention: Intention }) {
+  return (
+    <a class="link" href={pageOf(intention, peerOf(intention))}>
+      {titleOf(intention, peerOf(intention))}
+    </a>
+  );
+}
+
+/** The L7 permissions and the JWT requirement of an intention. */
+export function Permissions({ intention: { Permissions: all = [], JWT } }: { intention: Intention }) {
+  const providers = JWT?.Providers?.map(({ Name }) => visible(Name)).join(", ");
+  return (
+    <>
+      {providers && <p class="dim">{t.needsJwt(providers)}</p>}
+      {all.length > 0 && (
+        <div>
+          <ol class="permissions">
+            {all.map((permission, at) => (
+              <li key={at}>
+                <EffectMark effect={permission.Action} />
+                <code>{conditionsOf(permission).map(visible).join(", ")}</code>
+              </li>
+            ))}
+          </ol>
+          <p class="small dim">{t.firstMatch}</p>
+        </div>
+      )}
+    </>
+  );
+}
+
+const suggestionsMax = 500;
+export const serviceNames = "service-names";
+
+/** Suggests the registered services to each field whose `list` is {@link serviceNames}. */
+export function ServiceNames() {
+  const services = useCatalog().data?.services ?? [];
+  const names = services.slice(0, suggestionsMax).map(({ name }) => name);
+  return (
+    <datalist id={serviceNames}>
+      {names.sort().map((name) => (
+        <option key={name} value={name} />
+      ))}
+    </datalist>
+  );
+}

@@ -1,0 +1,176 @@
+/**
+ * The upstreams and downstreams of a service. The catalog has the calls that proxies declare. The
+ * agent adds those that it infers, such as the calls of native services; Consul 1.8 cannot.
+ */
+import { useMemo } from "preact/hooks";
+import { type Live, useLive } from "../base/live.ts";
+import { datacenter, href } from "../base/router.ts";
+import { figure, visible } from "../base/words.ts";
+import { Card } from "../catalog/detail.tsx";
+import { type Catalog, compareNames, healthyOf, type Service } from "../catalog/model.ts";
+import { Icon, Mark } from "../parts/parts.ts";
+import { EffectMark, IntentionLink } from "./marks.tsx";
+import {
+  type Action,
+  applying,
+  declaredNeighbours,
+  effectOf,
+  type Intention,
+  isBetween,
+  type Neighbour,
+  type Pair,
+} from "./model.ts";
+import { pageOf, useCheck, useMatch } from "./store.ts";
+import { t } from "./words.ts";
+
+type Summary = { readonly Name: string; readonly Datacenter?: string; readonly PeerName?: string };
+type Inferred = Readonly<Record<"Upstreams" | "Downstreams", readonly Summary[] | null>>;
+
+/** The agent reads all instances for an answer, and a changed intention does not wake it. */
+const inferenceInterval = 10_000;
+const neighboursMax = 100;
+
+export function Topology({ service, catalog }: { service: Service; catalog: Catalog }) {
+  const { name } = service;
+  const kind = service.instances[0]?.record.Kind === "ingress-gateway" ? "ingress-gateway" : "";
+  const path = `internal/ui/service-topology/${encodeURIComponent(name)}`;
+  const inferred = useLive<Inferred>(path, { query: { kind }, every: inferenceInterval });
+  const declared = useMemo(() => declaredNeighbours(name, catalog.services, datacenter.value), [name, catalog]);
+  const services = useMemo(() => new Map(catalog.services.map((one) => [one.name, one])), [catalog]);
+  const shared = { centre: name, services };
+  return (
+    <div class="stack">
+      <div class="topology">
+        <Side {...shared} by="destination" neighbours={joined(declared.downstreams, inferred.data?.Downstreams)} />
+        <div class="centre" aria-hidden="true">
+          <Icon name="arrow" />
+          <b class="card pad state">
+            <Mark health={service.health} />
+            <span class="cut">{visible(name)}</span>
+          </b>
+          <Icon name="arrow" />
+        </div>
+        <Side {...shared} by="source" neighbours={joined(declared.upstreams, inferred.data?.Upstreams)} />
+      </div>
+      <p class="small dim">
+        {t.declaredOnly} {(inferred.data === null || inferred.error) && t.noInference}{" "}
+        <a class="link" href={href(["intentions"], { q: name })}>
+          {t.intentionsOf(visible(name))}
+        </a>
+      </p>
+    </div>
+  );
+}
+
+function joined(declared: readonly Neighbour[], summaries: readonly Summary[] | null | undefined): Neighbour[] {
+  const known = new Set(declared.filter(({ elsewhere }) => !elsewhere).map(({ name }) => name));
+  const further = (summaries ?? [])
+    .filter(
+      ({ Name, Datacenter, PeerName }) => !known.has(Name) && !PeerName && (Datacenter || datacenter.value) === datacenter.value,
+    )
+    .map(({ Name }) => ({ name: Name, inferred: true }));
+  return [declared, further].flatMap((some) => some.toSorted((a, b) => compareNames(a.name, b.name)));
+}
+
+interface SideProps {
+  readonly centre: string;
+  /** The end of the calls at which the centre is. */
+  readonly by: "source" | "destination";
+  readonly neighbours: readonly Neighbour[];
+  readonly services: ReadonlyMap<string, Service>;
+}
+
+function Side({ centre, by, neighbours, services }: SideProps) {
+  const matched = useMatch(by, centre);
+  const calls = neighbours.slice(0, neighboursMax).map((neighbour) => {
+    const [SourceName, DestinationName] = by === "source" ? [centre, neighbour.name] : [neighbour.name, centre];
+    const pair = { SourceName, DestinationName };
+    return { neighbour, pair, deciding: applying(pair, matched.data ?? [], by)[0] };
+  });
+  // One call without an intention tells the default policy for all. The token must be able to read
+  // its destination, which is certain for one in the catalog.
+  const undecided = calls.filter((call) => matched.data && !call.deciding && !call.neighbour.elsewhere);
+  const fallback = useCheck((undecided.find(({ pair }) => services.has(pair.DestinationName)) ?? undecided[0])?.pair).data;
+  return (
+    <Card title={t.sides[by]} beside={<span class="faint small">{figure(neighbours.length)}</span>}>
+      {calls.length === 0 && <p class="pad dim">{t.noNeighbour[by](visible(centre))}</p>}
+      <ul class="calls" aria-label={t.sides[by]}>
+        {calls.map(({ neighbour, ...call }) => (
+          <li key={JSON.stringify(neighbour)}>
+            {neighbour.elsewhere ? (
+              <Elsewhere name={neighbour.name} place={neighbour.elsewhere} />
+            ) : (
+              <>
+                <Local neighbour={neighbour} service={services.get(neighbour.name)} />
+                <Verdict {...call} matched={matched} fallback={fallback} />
+              </>
+            )}
+          </li>
+        ))}
+      </ul>
+      {neighbours.length > calls.length && <p class="pad small dim">{t.firstOf(calls.length, neighbours.length)}</p>}
+    </Card>
+  );
+}
+
+function Local({ neighbour: { name, inferred }, service }: { neighbour: Neighbour; service: Service | undefined }) {
+  return (
+    <div class="row wrap">
+      <Mark health={service?.health ?? "lost"} spoken />
+      <a class="cut medium" href={href(["services", name, "topology"])}>
+        {visible(name)}
+      </a>
+      {inferred && <span class="tag">{t.inferred}</span>}
+      <span class="small dim end">{service ? t.healthy(healthyOf(service), service.instances.length) : t.unregistered}</span>
+    </div>
+  );
+}
+
+function Elsewhere({ name, place }: { name: string; place: NonNullable<Neighbour["elsewhere"]> }) {
+  const address = {
+    query: href(["config", "queries"], { q: name }),
+    datacenter: href(["services", name, "topology"], {}, place.name),
+    peer: undefined,
+  }[place.kind];
+  return (
+    <>
+      <div class="row">
+        <Mark health="lost" spoken />
+        {address ? (
+          <a class="cut medium" href={address}>
+            {visible(name)}
+          </a>
+        ) : (
+          <span class="cut medium">{visible(name)}</span>
+        )}
+      </div>
+      <p class="small dim">{t.elsewhere[place.kind](visible(place.name))}</p>
+    </>
+  );
+}
+
+interface VerdictProps {
+  readonly pair: Pair;
+  readonly deciding: Intention | undefined;
+  readonly matched: Live<unknown>;
+  readonly fallback: Action | null | undefined;
+}
+
+function Verdict({ pair, deciding, matched, fallback }: VerdictProps) {
+  if (!matched.data) {
+    const isDenied = matched.error?.status === 403;
+    return <p class="small dim">{isDenied ? t.verdictDenied : (matched.error || matched.data === null) && t.verdictUnknown}</p>;
+  }
+  const effect = deciding ? effectOf(deciding) : fallback;
+  return (
+    <p class="row wrap small dim">
+      {effect && <EffectMark effect={effect} text={t.verdicts[effect]} />}
+      <span>{deciding ? [t.byIntention, <IntentionLink key="link" intention={deciding} />] : t.byDefaultPolicy}</span>
+      {!(deciding && isBetween(deciding, pair)) && (
+        <a class="link end" href={pageOf(pair)}>
+          {t.createShort}
+        </a>
+      )}
+    </p>
+  );
+}

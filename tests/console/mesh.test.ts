@@ -1,0 +1,344 @@
+/** Sidecars, intentions, topology, config entries and prepared queries, also with a real Consul. */
+import { after, before } from "node:test";
+import type { Page } from "playwright-core";
+import { type Fetch, managementSecret, tokenWith } from "../support/acl.ts";
+import { type ConsoleCommand, startConsole } from "../support/console-command.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { findPeer } from "../support/peer.ts";
+import { RunningAgent } from "../support/program.ts";
+import { accessible, closeBrowser, needsChromium, sees, tabTo, type Visitor, visit } from "./support/browser.ts";
+import { button, heading, lists, press } from "./support/hands.ts";
+import { fillIntentions, fillMesh, readOnlyApi } from "./support/mesh.ts";
+
+const field = (page: Page, name: string) => page.getByLabel(name, { exact: true }).and(page.locator("input, textarea"));
+const link = (page: Page, name: string) => page.getByRole("link", { name, exact: true }).first();
+const call = (page: Page, name: string) => page.locator(".calls li").filter({ has: page.locator(`a.medium:text-is("${name}")`) });
+
+async function type(page: Page, definition: object | string): Promise<void> {
+  await field(page, "Definition").fill(typeof definition === "string" ? definition : JSON.stringify(definition, null, 2));
+}
+
+/** Changes the text that the page has made of a stored record. */
+async function retype(page: Page, from: string, to: string): Promise<void> {
+  await type(page, (await field(page, "Definition").inputValue()).replace(from, to));
+}
+
+async function confirmDeletion(page: Page, warning: string): Promise<void> {
+  await button(page, "Delete…").click();
+  await sees(page.getByRole("dialog"), warning);
+  await button(page.getByRole("dialog"), "Delete").click();
+}
+
+/** Requests with the management token, which must succeed. */
+function apiOf(agent: () => RunningAgent) {
+  const ask = async (method: string, path: string, body?: unknown) => {
+    const answer = await agent().request(method, path, JSON.stringify(body), { "X-Consul-Token": managementSecret });
+    assert.equal(answer.status, 200, `${path}: ${answer.body}`);
+    return JSON.parse(answer.body || "null");
+  };
+  return { ask, get: (path: string) => ask("GET", path), put: (path: string, body: unknown) => ask("PUT", path, body) };
+}
+
+type Api = ReturnType<typeof apiOf>;
+
+/** Makes, changes and deletes the intention shop → cart. */
+async function managesAnIntention(page: Page, { get }: Api): Promise<void> {
+  const isAllowed = async () => (await get("/v1/connect/intentions/check?source=shop&destination=cart")).Allowed;
+  await heading(page, "Intentions");
+  await button(page, "New intention").waitFor();
+  await press(page, "n");
+  await field(page, "Source").fill("shop");
+  await field(page, "Destination").fill("cart");
+  await field(page, "Description").fill("<b>ticket</b> 7");
+  assert.ok(await button(page, "Save").isDisabled(), "no action is chosen for the user");
+  await tabTo(button(page, "Allow"));
+  await press(page, "Enter");
+  await accessible(page);
+  await button(page, "Save").click();
+  await sees(page.locator("tbody"), "<b>ticket</b> 7");
+  assert.equal(await isAllowed(), true);
+
+  await link(page, "shop").click();
+  for (const name of ["Deny", "Save"]) await button(page, name).click();
+  await sees(page.locator("tr", { hasText: "ticket" }), "Deny");
+  assert.equal(await isAllowed(), false);
+
+  await link(page, "shop").click();
+  await confirmDeletion(page, "The default policy takes its place");
+  await sees(page, "Deleted shop → cart");
+  assert.deepEqual(await get("/v1/connect/intentions?filter=SourceName==shop"), []);
+}
+
+/** Makes, changes and deletes the service-defaults of cart. */
+async function managesAnEntry(page: Page, { get, put }: Api): Promise<void> {
+  const entry = { Kind: "service-defaults", Name: "cart", Protocol: "http" };
+  await button(page, "New config entry").click();
+  await type(page, '{ "Kind": "service-defaults"\n  "Name": "cart" }');
+  await sees(page, "Line 2, column 3: a comma is missing.");
+  await type(page, { ...entry, Protokol: "http" });
+  await press(page, "Control+s");
+  await sees(page.getByRole("alert"), /invalid config key "Protokol"/);
+  assert.match(await field(page, "Definition").inputValue(), /Protokol/);
+  await accessible(page);
+  await type(page, entry);
+  await press(page, "Control+s");
+  await heading(page, "cart");
+
+  await button(page, "Edit").click();
+  await retype(page, '"http"', '"grpc"');
+  await put("/v1/config", { ...entry, Protocol: "http2" });
+  await button(page, "Save").click();
+  await sees(page.locator(".diff"), "http2");
+  assert.equal((await get("/v1/config/service-defaults/cart")).Protocol, "http2");
+  await button(page, "Replace it with mine").click();
+  await button(page, "Edit").waitFor();
+  await sees(page.locator(".src"), "grpc");
+
+  await confirmDeletion(page, "This cannot be undone.");
+  await sees(page, "Deleted cart");
+  assert.ok(!JSON.stringify(await get("/v1/config/service-defaults")).includes("cart"));
+}
+
+/** Makes, executes, changes and deletes a query that has a token. */
+async function managesAQuery(page: Page, { get, put }: Api): Promise<void> {
+  await page.getByRole("tab", { name: "Prepared queries" }).click();
+  await button(page, "New prepared query").click();
+  await type(page, { Name: "orders", Token: managementSecret, Service: { Service: "db" } });
+  await button(page, "Save").click();
+  await button(page, "Execute").click();
+  await sees(page, "1 instance of db in dc1.");
+  await sees(page, "10.0.9.2:8080");
+  await accessible(page);
+
+  const path = `/v1/query/${page.url().split("/").at(-1)}`;
+  await button(page, "Edit").click();
+  assert.ok(!((await page.content()) + (await field(page, "Definition").inputValue())).includes(managementSecret));
+  await retype(page, '"db"', '"api"');
+  await put(path, { Name: "orders", Token: managementSecret, Service: { Service: "web" } });
+  for (const name of ["Save", "Replace it with mine"]) await button(page, name).click();
+  await sees(page, "Saved orders");
+  await sees(page.locator(".src"), '"api"');
+  const [{ Token, Service }] = await get(path);
+  assert.deepEqual([Token, Service.Service], [managementSecret, "api"]);
+
+  await confirmDeletion(page, "fail at once");
+  await sees(page, "No prepared queries yet");
+}
+
+describe("the service mesh in the web UI", needsChromium, () => {
+  let agent: RunningAgent;
+  const api = apiOf(() => agent);
+  const url = (path: string) => `http://127.0.0.1:${agent.ports.http}${path}`;
+  const fetchHere: Fetch = (path, init) => fetch(url(path), init);
+  const open = (path: string, act: (page: Page) => Promise<void>, visitor: Visitor & { token?: string } = {}) =>
+    visit(url(`/ui/dc1/${path}`), visitor, async (page) => {
+      await page
+        .locator(".gate input")
+        .first()
+        .fill(visitor.token ?? managementSecret);
+      await page.keyboard.press("Enter");
+      await act(page);
+    });
+
+  before(async () => {
+    const hcl = `acl { enabled = true default_policy = "deny" tokens { initial_management = "${managementSecret}" } }`;
+    agent = await RunningAgent.start({ args: ["-dev", `-hcl=${hcl}`] });
+    await fillMesh(api.put);
+    await fillIntentions(api.put);
+  });
+  after(() => Promise.all([closeBrowser(), agent.stop()]));
+
+  it("folds sidecars into their services, and says what a failing one means", () =>
+    open("services", async (page) => {
+      await lists(page, "api", "admin", "consul", "db", "web");
+      await link(page, "api").click();
+      const failing = page.locator(".inst", { hasText: "mesh-2" });
+      for (const text of ["Its sidecar proxy is failing", "DNS for the service ignores the sidecar", "Version 2.5.0", "blue"])
+        await sees(failing, text);
+      await sees(page, "DNS answers now with 10.0.9.2, 10.0.9.1.");
+      await sees(page, "Calls through the mesh reach one; DNS ignores sidecars, and returns two.");
+      await sees(page, "10 if passing, 1 if warning");
+      await accessible(page);
+      await page.goto(url("/ui/dc1/services/api-sidecar-proxy"));
+      await heading(page, "api");
+    }));
+
+  it("lists intentions by precedence, and tells why one service may call another", () =>
+    open("intentions", async (page) => {
+      await lists(page, "admin", "web", "* (all services)");
+      await sees(page, "Without an intention, a connection is denied.");
+      const questions = [
+        ["web", "api", "web may call api", "The intention web → api decides, with precedence 9."],
+        ["web", "db", "web may not call db", "The intention * → db decides, with precedence 8."],
+        ["db", "web", "db may not call web", "No intention applies, so the default policy decides."],
+        ["admin", "api", "It depends on the request", "GET HEAD, PathPrefix /v1/"],
+      ] as const;
+      for (const [source, destination, ...answer] of questions) {
+        await field(page, "Source").fill(source);
+        await field(page, "Destination").fill(destination);
+        await press(page, "Enter");
+        for (const text of answer) await sees(page, text);
+      }
+      await accessible(page);
+      await field(page, "Search intentions").fill("audit");
+      await lists(page, "* (all services)");
+    }));
+
+  it("creates, changes and deletes an intention", () => open("intentions", (page) => managesAnIntention(page, api)));
+
+  it("keeps L7 permissions through an edit, and overwrites no newer change", () =>
+    open("intentions/default:admin:default:api", async (page) => {
+      await field(page, "Description").fill("Read only");
+      await button(page, "Save").click();
+      await sees(page, "Saved admin → api");
+      const exact = (source: string) => `/v1/connect/intentions/exact?source=${source}&destination=api`;
+      const { Permissions, Description } = await api.get(exact("admin"));
+      assert.deepEqual([Permissions, Description], [readOnlyApi, "Read only"]);
+
+      await page.goto(url("/ui/dc1/intentions/web/api"));
+      await field(page, "Description").fill("Mine");
+      await api.put(exact("web"), { Action: "allow", Description: "Theirs" });
+      await button(page, "Save").click();
+      await sees(page.locator(".notices"), "Somebody has changed this intention meanwhile.");
+      assert.equal((await api.get(exact("web"))).Description, "Theirs");
+
+      await page.goto(url("/ui/dc1/intentions/admin/api"));
+      await link(page, "Edit them in the config entry").click();
+      await button(page, "Edit").click();
+      await retype(page, '"HEAD"', '"OPTIONS"');
+      await button(page, "Save").click();
+      await sees(page, "Saved api");
+      assert.deepEqual((await api.get(exact("admin"))).Permissions[1].HTTP.Methods, ["GET", "OPTIONS"]);
+    }));
+
+  it("keeps the IDs and the metadata of intentions that have them", async () => {
+    const body = { SourceName: "web", DestinationName: "old", Action: "deny", Meta: { team: "a" } };
+    const { ID } = await api.ask("POST", "/v1/connect/intentions", body);
+    await open(`intentions/${ID}`, async (page) => {
+      for (const name of ["Allow", "Save"]) await button(page, name).click();
+      await sees(page, "Saved web → old");
+      await page.goto(url("/ui/dc1/intentions/admin/old"));
+      for (const name of ["Deny", "Save"]) await button(page, name).click();
+      await sees(page, "Saved admin → old");
+    });
+    const { Action, Meta } = await api.get(`/v1/connect/intentions/${ID}`);
+    assert.deepEqual([Action, Meta], ["allow", body.Meta]);
+  });
+
+  it("shows the topology of a service, and creates a missing intention from there", () =>
+    open("services/api/topology", async (page) => {
+      const expected = {
+        web: ["1 of 1 healthy", "Allowed", "web → api"],
+        admin: ["L7 permissions"],
+        db: ["Denied", "* → db"],
+        mailer: ["Not registered", "Denied", "by the default policy"],
+        archive: ["In the datacenter ams1"],
+      };
+      for (const [name, texts] of Object.entries(expected)) for (const text of texts) await sees(call(page, name), text);
+      await accessible(page);
+      await call(page, "db").getByText("Create intention").click();
+      for (const name of ["Allow", "Save"]) await button(page, name).click();
+      for (const text of ["Allowed", "api → db"]) await sees(call(page, "db"), text);
+      await link(page, "api → db").click();
+      await confirmDeletion(page, "The intention * → db takes its place: Deny.");
+      await sees(page, "Deleted api → db");
+    }));
+
+  it("adds the calls of a native service, which the agent infers", async () => {
+    await api.put("/v1/catalog/register", {
+      Node: "n",
+      Address: "10.0.0.1",
+      Service: { Service: "bot", Connect: { Native: true } },
+    });
+    await api.put("/v1/connect/intentions/exact?source=bot&destination=web", { Action: "allow" });
+    await open("services/web/topology", (page) => sees(call(page, "bot"), "inferred"));
+  });
+
+  it("creates, changes and deletes config entries and prepared queries", () =>
+    open("config", async (page) => {
+      await managesAnEntry(page, api);
+      await managesAQuery(page, api);
+    }));
+
+  it("offers an example of each kind that the agent accepts", () =>
+    open("config/entries?new", async (page) => {
+      await field(page, "Definition").waitFor();
+      const kinds = await page.locator("select option").allTextContents();
+      assert.equal(kinds.length, 10);
+      for (const kind of kinds) {
+        await page.getByLabel("Kind", { exact: true }).selectOption(kind);
+        await sees(page.locator(".src"), `"${kind}"`);
+        await api.put("/v1/config", JSON.parse(await field(page, "Definition").inputValue()));
+      }
+    }));
+
+  it("refuses to save a query whose token it may not read, and shows no denial as an empty list", async () => {
+    const body = { Name: "secret", Token: managementSecret, Service: { Service: "db" } };
+    const { ID } = await api.ask("POST", "/v1/query", body);
+    const token = await tokenWith(fetchHere, 'query_prefix "" { policy = "write" }');
+    const act = async (page: Page) => {
+      await button(page, "Edit").click();
+      await button(page, "Save").click();
+      await sees(page.getByRole("alert"), "saving cannot keep it");
+      await page.goto(url("/ui/dc1/intentions"));
+      await sees(page, "Your token may not read intentions");
+    };
+    await open(`config/queries/${ID}`, act, { token });
+    assert.equal((await api.get(`/v1/query/${ID}`))[0].Token, managementSecret);
+  });
+
+  it("fits the narrowest phone, in Chinese and in the dark", () => {
+    const pages = {
+      "intentions?source=admin&destination=api": "取决于具体请求",
+      "intentions/admin/api": "/v1/secrets",
+      "services/api/topology": "依据默认策略",
+      "services/api": "版本 2.5.0",
+      config: "service-intentions",
+      "config/entries/service-intentions/api": "Sources",
+      "config/queries?new": "nearest-web",
+    };
+    const act = async (page: Page) => {
+      await page.locator(".dock").waitFor();
+      for (const [path, text] of Object.entries(pages)) {
+        await page.goto(url(`/ui/dc1/${path}`));
+        await sees(page, text);
+        await accessible(page);
+      }
+    };
+    return open("intentions", act, { language: "zh", theme: "dark", screen: "narrowest" });
+  });
+});
+
+const peer = findPeer("consul");
+if ("missing" in peer) console.log(`SKIPPED: ${peer.missing}`);
+
+describe("the service mesh of a real Consul", "missing" in peer ? { skip: peer.missing } : needsChromium, () => {
+  let agent: RunningAgent;
+  let command: ConsoleCommand;
+  const api = apiOf(() => agent);
+
+  before(async () => {
+    assert.ok("path" in peer);
+    agent = await RunningAgent.start({
+      command: peer.path,
+      args: ["-dev", "-hcl=ports { grpc = -1 } disable_update_check = true"],
+    });
+    await fillMesh(api.put);
+    command = await startConsole(agent.ports.http);
+  });
+  after(() => Promise.all([closeBrowser(), command.stop(), agent.stop()]));
+
+  it("has a topology from the upstreams of its proxies, and the same pages", () =>
+    visit(`${command.url}dc1/services/api/topology`, {}, async (page) => {
+      await sees(page, "these are only the upstreams that proxies declare");
+      await sees(call(page, "web"), "Allowed");
+      await api.ask("POST", "/v1/connect/intentions", { SourceName: "*", DestinationName: "db", Action: "deny" });
+      for (const text of ["Denied", "* → db"]) await sees(call(page, "db"), text);
+      await press(page, "g i");
+      await sees(page, "Without an intention, a connection is allowed.");
+      await managesAnIntention(page, api);
+      await press(page, "g f");
+      await managesAnEntry(page, api);
+      await managesAQuery(page, api);
+    }));
+});

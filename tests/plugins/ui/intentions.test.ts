@@ -1,0 +1,59 @@
+/** The web UI's reasoning about intentions, without a browser. */
+import {
+  applying,
+  conditionsOf,
+  effectOf,
+  type Intention,
+  readSlug,
+  successorsOf,
+} from "../../../plugins/ui/page/intentions/model.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+
+/** Reads "web db allow", with a peer as the fourth word. */
+function intention(text: string): Intention {
+  const [SourceName = "", DestinationName = "", Action, SourcePeer = ""] = text.split(" ");
+  const Precedence = (DestinationName === "*" ? 5 : 8) + Number(SourceName !== "*");
+  return { SourceName, DestinationName, SourcePeer, Action: Action === "allow" ? "allow" : "deny", Precedence };
+}
+
+const listOf = (text: string) => text.split(", ").map(intention);
+const textOf = (all: readonly Intention[]) =>
+  all.map((one) => `${one.SourceName} ${one.DestinationName} ${one.Action}`).join(", ");
+
+describe("the web UI's intentions", () => {
+  const matches = [
+    ["destination", "* * deny, web * allow, * db deny, api db allow", "* db deny, web * allow, * * deny"],
+    ["destination", "web db allow eu, * db deny", "* db deny"],
+    ["source", "web cart deny, web * allow", "web * allow"],
+    ["source", "web DB allow, * * deny", "* * deny"],
+    ["source", "web DB deny, web db allow", "web db allow, web DB deny"],
+  ] as const;
+  for (const [by, matched, expected] of matches)
+    it(`orders for web → db the match by ${by}: ${matched}`, () =>
+      assert.equal(textOf(applying(intention("web db"), listOf(matched), by)), expected));
+
+  const deletions = [
+    ["web db allow", "web * allow, * db deny, * * deny", "* db deny"],
+    ["* db deny", "web db deny, web * allow, api * allow, * * deny", "api * allow, * * deny"],
+    ["* * deny", "web * allow", ""],
+  ] as const;
+  for (const [deleted, others, expected] of deletions)
+    it(`names the intentions that decide once ${deleted} is deleted`, () =>
+      assert.equal(textOf(successorsOf(intention(deleted), listOf(`${deleted}, ${others}`))), expected));
+
+  it("calls no intention a plain allow if it demands a JWT", () =>
+    assert.equal(effectOf({ ...intention("web db allow"), JWT: { Providers: [{ Name: "login" }] } }), "l7"));
+
+  it("names every condition of a permission", () => {
+    const HTTP = { PathRegex: "/v[12]", Methods: ["GET"], Header: [{ Name: "x-team", Exact: "a", Invert: true }] };
+    assert.deepEqual(conditionsOf({ Action: "deny", HTTP }), ["GET", "PathRegex /v[12]", "Header x-team Exact a Invert"]);
+  });
+
+  it("reads the addresses of Consul's UI", () => {
+    const slugs = ["default:web:default:db", "default:default:web:default:default:db", "peer:eu:default:web:default:default:db"];
+    assert.deepEqual(
+      slugs.map(readSlug),
+      ["", "", "eu"].map((peer) => ({ SourceName: "web", DestinationName: "db", peer })),
+    );
+  });
+});
