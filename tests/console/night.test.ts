@@ -30,7 +30,7 @@ describe("a night with the web UI", needsChromium, () => {
       await site.putKeys({ "config/payments/limit": "1", "config/cart/limit": "1" });
       await Promise.all([spoil(site, shop), loseWorker(site, shop)]);
       await heading(page, "search-indexer is down");
-      await sees(page, "payments has two of three instances healthy.");
+      await sees(page, "payments still has two healthy instances of three.");
       await sees(page, "Its node worker-04 has failed");
       await sees(page.locator(".lanes"), "Yuki: new disks");
       await sees(page.locator(".todo li").first(), /since \d\d:\d\d/);

@@ -71,10 +71,16 @@ const dayStart = computed(() => Math.ceil(now.value / minute) * minute - day);
 export function usePast(catalog: Catalog): Past | undefined {
   const memory = useChanges("node,service,check,leader");
   const start = dayStart.value;
-  return useMemo(() => memory && pastOf(memory, catalog, start), [memory, catalog, start]);
+  // Checks change far more often than registrations, which are therefore not read again each time.
+  const registered = useMemo(() => memory?.changes.filter(({ Kind }) => Kind === "node" || Kind === "service") ?? [], [memory]);
+  const byService = useMemo(
+    () => grouped(registrationsOf(registered), ({ service }) => service),
+    [registered[0], registered.length],
+  );
+  return useMemo(() => memory && pastOf(memory, byService, catalog, start), [memory, catalog, start]);
 }
 
-function pastOf(memory: Memory, catalog: Catalog, start: number): Past {
+function pastOf(memory: Memory, byService: ReadonlyMap<string, Registration[]>, catalog: Catalog, start: number): Past {
   const present = catalog.nodes.flatMap((node) => node.checks);
   const served = new Map<string, Pick<Check, "ServiceID" | "ServiceName">>();
   for (const { name, record, sidecars } of catalog.instances)
@@ -86,7 +92,6 @@ function pastOf(memory: Memory, catalog: Catalog, start: number): Past {
       return instance ? { ...span, check: { ...span.check, ...instance } } : span;
     });
   const spansOn = grouped(spans, ({ check }) => keyOn(check.Node, check.ServiceID));
-  const byService = grouped(registrationsOf(memory.changes), ({ service }) => service);
   const of: Past["of"] = (subject) => {
     const isNode = subject.kind === "node";
     const service = isNode ? "" : subject.name;

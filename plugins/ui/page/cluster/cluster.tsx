@@ -63,7 +63,7 @@ export function Page() {
 function Lede({ cluster, lost }: { cluster: ClusterHealth; lost: readonly Node[] }) {
   const leader = cluster.leader?.Node;
   const clients = lost.filter(({ isServer }) => !isServer);
-  const changes = useChanges("check,leader")?.changes;
+  const changes = useChanges(cluster.state === "atRisk" ? "check,leader" : "leader")?.changes;
   const election = changes?.findLast(({ Kind }) => Kind === "leader");
   const reign =
     election?.Kind === "leader" && election.After?.Node === leader ? durationText(now.value - Date.parse(election.Time)) : "";

@@ -41,7 +41,7 @@ export function ClusterCard({ catalog, cluster, past }: { catalog: Catalog; clus
     common.list(
       states.flatMap((state) => {
         const count = all.filter((one) => one === state).length;
-        return count > 0 ? `${figure(count)} ${t.census[state]}` : [];
+        return count > 0 ? `${figure(count)}\u00a0${t.census[state]}` : [];
       }),
       0,
     );

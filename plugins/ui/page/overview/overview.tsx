@@ -66,7 +66,7 @@ function Overview({ catalog, cluster }: { catalog: Catalog; cluster: ClusterHeal
   return (
     <>
       <Lede catalog={catalog} cluster={cluster} troubles={troubles} past={past} />
-      <div class={`stack overview ${contact.value.kind}`}>
+      <div class="stack overview" data-contact={contact.value.kind}>
         {!isCalm && <Todo troubles={troubles} servers={servers} />}
         <div class={past ? "cols two level" : ""}>
           {past && <Lanes catalog={catalog} past={past} />}

@@ -21,7 +21,8 @@ export const t = words(
     },
     sentence: (text: string) => `${text}.`,
     noneHealthy: (name: string) => `${name} has no healthy instance.`,
-    someHealthy: (name: string, n: number, all: number) => `${name} has ${spelled(n)} of ${spelled(all)} instances healthy.`,
+    someHealthy: (name: string, n: number, all: number) =>
+      `${name} still has ${spelled(n)} healthy instance${n === 1 ? "" : "s"} of ${spelled(all)}.`,
     stillServe: "Every service still has a healthy instance.",
     frozen: "Writes fail, and the catalog cannot change. The health of services below is the last known.",
     lastKnown: "· last known health",
