@@ -161,6 +161,14 @@ describe("the service mesh in the web UI", needsChromium, () => {
       await accessible(page);
       await page.goto(url("/ui/dc1/services/api-sidecar-proxy"));
       await heading(page, "api");
+
+      await page.goto(url("/ui/dc1/nodes/mesh-2"));
+      await lists(page, "api", "db");
+      await press(page, "d");
+      await button(page.getByRole("dialog"), "Remove mesh-2").click();
+      await button(page, "Bring back").click();
+      await page.locator("tr", { hasText: "db" }).getByText("Sidecar").waitFor();
+      await page.locator("tr", { hasText: "api" }).getByText("Critical").first().waitFor();
     }));
 
   it("lists intentions by precedence, and tells why one service may call another", () =>
@@ -260,6 +268,22 @@ describe("the service mesh in the web UI", needsChromium, () => {
       await managesAQuery(page, api);
     }));
 
+  it("executes a template under a name, and keeps a draft while the user is on another page", async () => {
+    const template = { Name: "any-", Template: { Type: "name_prefix_match" }, Service: { Service: `\${name.suffix}` } };
+    const { ID } = await api.ask("POST", "/v1/query", template);
+    await open(`config/queries/${ID}`, async (page) => {
+      await field(page, "Name to look up").fill("any-admin");
+      await press(page, "Enter");
+      await sees(page, "1 instance of admin in dc1.");
+      await button(page, "Edit").click();
+      await type(page, "{ half");
+      await link(page, "Locks").click();
+      await heading(page, "Locks");
+      await page.goBack();
+      assert.equal(await field(page, "Definition").inputValue(), "{ half");
+    });
+  });
+
   it("offers an example of each kind that the agent accepts", () =>
     open("config/entries?new", async (page) => {
       await field(page, "Definition").waitFor();
@@ -287,6 +311,20 @@ describe("the service mesh in the web UI", needsChromium, () => {
     assert.equal((await api.get(`/v1/query/${ID}`))[0].Token, managementSecret);
   });
 
+  it("says what an agent without the plugins lacks", () =>
+    open("services/api", async (page) => {
+      await heading(page, "api");
+      await page.route(/v1\/(connect|config|query)/, (route) => route.fulfill({ status: 501, body: "Not implemented" }));
+      await page.getByRole("tab", { name: "Topology" }).click();
+      await sees(call(page, "db"), "The intentions could not be read.");
+      await press(page, "g i");
+      await sees(page, "This agent has no service mesh");
+      await press(page, "g f");
+      await sees(page, "This agent serves no config entries");
+      await page.getByRole("tab", { name: "Prepared queries" }).click();
+      await sees(page, "This agent serves no prepared queries");
+    }));
+
   it("fits the narrowest phone, in Chinese and in the dark", () => {
     const pages = {
       "intentions?source=admin&destination=api": "取决于具体请求",
@@ -306,6 +344,40 @@ describe("the service mesh in the web UI", needsChromium, () => {
       }
     };
     return open("intentions", act, { language: "zh", theme: "dark", screen: "narrowest" });
+  });
+});
+
+describe("the service mesh in a secondary datacenter", needsChromium, () => {
+  const agents: RunningAgent[] = [];
+  after(() => Promise.all([closeBrowser(), ...agents.map((agent) => agent.stop())]));
+
+  it("is edited with the indexes of the primary datacenter", async () => {
+    const primary = await RunningAgent.start();
+    agents.push(primary);
+    const api = apiOf(() => primary);
+    await fillMesh(api.put);
+    await fillIntentions(api.put);
+    const args = [
+      "-dev",
+      "-datacenter=dc2",
+      '-hcl=primary_datacenter = "dc1"',
+      `-retry-join-wan=127.0.0.1:${primary.ports.serfWan}`,
+    ];
+    const secondary = await RunningAgent.start({ args });
+    agents.push(secondary);
+    await visit(`http://127.0.0.1:${secondary.ports.http}/ui/dc2/intentions`, {}, async (page) => {
+      await link(page, "web").click();
+      for (const name of ["Deny", "Save"]) await button(page, name).click();
+      await sees(page, "Saved web → api");
+      await press(page, "g f");
+      await link(page, "api").click();
+      await button(page, "Edit").click();
+      await retype(page, '"http"', '"grpc"');
+      await button(page, "Save").click();
+      await sees(page, "Saved api");
+    });
+    assert.equal((await api.get("/v1/connect/intentions/exact?source=web&destination=api")).Action, "deny");
+    assert.equal((await api.get("/v1/config/service-defaults/api")).Protocol, "grpc");
   });
 });
 

@@ -44,6 +44,7 @@ export const scenes: readonly Scene[] = [
   { name: "mesh-topology", path: "services/api/topology", when: "mesh", ready: [".calls .effect"] },
   { name: "mesh-intentions", path: "intentions?source=admin&destination=api", when: "mesh", ready: [".permissions"] },
   { name: "mesh-intention", path: "intentions/admin/api", when: "mesh", ready: [".permissions"] },
+  { name: "mesh-deletion", path: "intentions/*/db", when: "mesh", ready: [".seg"], act: (page) => page.keyboard.press("d") },
   { name: "mesh-new-intention", path: "intentions/create", when: "mesh", ready: [".seg"] },
   { name: "mesh-config", path: "config", when: "mesh", ready: ["td .name"] },
   { name: "mesh-refusal", path: "config/entries?new", when: "mesh", ready: [".typing"], act: provokeRefusal },
