@@ -15,8 +15,9 @@ const sampleOf = (metrics: Metrics) => ({
   rates: requestRates(metrics),
   commit: commitTime(metrics),
   memory: memoryUse(metrics),
-  heapBytes: gaugeOf(metrics, "runtime.alloc_bytes"),
-  processBytes: gaugeOf(metrics, "runtime.sys_bytes"),
+  // An agent in a browser or at the edge cannot measure its memory, and reports 0.
+  heapBytes: gaugeOf(metrics, "runtime.alloc_bytes") || undefined,
+  processBytes: gaugeOf(metrics, "runtime.sys_bytes") || undefined,
 });
 
 /** Outlives the page, so that a look at another page leaves only a gap. */

@@ -71,9 +71,14 @@ function Progress({ server: { report, Leader }, leaderIndex }: { server: Server;
   // Autopilot reports zeros for a server that it has not reached.
   if (!report?.LastIndex)
     return (
-      <td class="fit no-phone faint" colSpan={5}>
-        —
-      </td>
+      <>
+        {/* One wide cell would stay wide when a narrow window hides columns. */}
+        {["", "num", "num", "num", ""].map((look, column) => (
+          <td key={column} class={`fit no-phone faint ${look}`}>
+            —
+          </td>
+        ))}
+      </>
     );
   const behind = leaderIndex - report.LastIndex;
   const silence = millisOf(report.LastContact);
