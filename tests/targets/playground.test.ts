@@ -18,7 +18,7 @@ const prompt = (page: Page) => page.getByRole("textbox", { name: "Command" });
 const consoleOf = (page: Page) => page.frameLocator("iframe").locator("body");
 const click = (page: Page, name: string) => page.getByRole("button", { name }).first().click();
 const card = (page: Page, name: string) => page.getByRole("region", { name, exact: true });
-const connection = (page: Page) => page.getByRole("main").getByRole("status");
+const connection = (page: Page) => page.getByRole("banner").getByRole("status");
 
 /** The name and the term of the leader, as soon as there is exactly one. */
 async function leader(page: Page): Promise<{ name: string; term: number }> {
@@ -176,7 +176,7 @@ describe("the playground", () => {
     }),
   );
 
-  it("opens every page of the web UI, and goes back", needsChromium, () =>
+  it("opens every page of the web UI, goes back, and streams an agent's log", needsChromium, () =>
     visit(url, {}, async (page) => {
       const links = consoleOf(page).locator(".side .nav a");
       await links.first().waitFor();
@@ -189,6 +189,14 @@ describe("the playground", () => {
       }
       await page.evaluate(() => history.back());
       await current(addresses.at(-2));
+      await links.getByText("Intentions").click();
+      await answer(page, "consul intention create -deny web api");
+      await sees(consoleOf(page).getByRole("table"), "Deny");
+      await Promise.all([links.getByText("Agent").click(), consoleOf(page).getByRole("log").waitFor()]);
+      await insist(
+        () => answer(page, "consul join 127.83.0.1").then(() => consoleOf(page).getByRole("log").innerText()),
+        (log) => /joined/.test(log),
+      );
     }),
   );
 

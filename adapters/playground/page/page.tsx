@@ -33,10 +33,10 @@ export function Page({ cluster, session, consoleHtml }: PageProps) {
   return (
     <>
       <header class="top">
-        <h1 class="brand">
+        <h1>
           <Icon name="logo" /> <span class="no-phone">Proconsul</span> <span class="dim">Playground</span>
         </h1>
-        <span class="grow" />
+        <Connection cluster={cluster} />
         <button type="button" class="btn bare" onClick={toggleTour}>
           {hasTour.value ? "Hide tour" : "Show tour"}
         </button>
@@ -53,7 +53,6 @@ export function Page({ cluster, session, consoleHtml }: PageProps) {
       </header>
       <main class="panes" aria-label="Playground" data-pane={pane.value}>
         <Agents cluster={cluster} />
-        <Connection cluster={cluster} />
         <div class="desk">
           {hasTour.value && <Tour session={session} showPage={showPage} onEnd={toggleTour} />}
           <Terminal session={session} />

@@ -41,7 +41,7 @@ export function Tour({ session, showPage, onEnd }: TourProps) {
           {isLast ? "Finish" : "Next"}
         </button>
       </header>
-      <div class="pad">
+      <div class="pad" key={title}>
         <p class="dim">{text}</p>
         {commands.map((command, place) => (
           <button type="button" class="lesson-command" key={title + place} onClick={() => run(command, title + place)}>
