@@ -105,7 +105,7 @@ describe("the web UI during incidents", needsChromium, () => {
         await report("api-1", "passing");
         await heading(page, "All four services are passing");
       }
-      await caption(page, "api", /^3 times, back after/);
+      await caption(page, "api", /^3 failures, back after/);
       assert.equal(await lane(page, "api").locator(".bar.degraded").count(), 3);
       await photograph(page, "flapping");
     }));

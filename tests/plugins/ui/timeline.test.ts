@@ -60,6 +60,7 @@ describe("the timeline of a service", () => {
     const minutes = (age: number) =>
       fittingRange([{ spans: [{ from: -age * 60_000 }] } as unknown as Lane], -Infinity, 0) / 60_000;
     assert.deepEqual([0.2, 10, 100, 5000].map(minutes), [0.5, 12, 120, 1440]);
+    assert.equal(fittingRange([], -100_000, 0), 104_000);
   });
 });
 

@@ -1,5 +1,6 @@
 /** The health of services and nodes over time. The address holds the `range`, in minutes. */
 import { useMemo } from "preact/hooks";
+import { contact } from "../base/agent.ts";
 import { href, route, setQuery } from "../base/router.ts";
 import { day, durationText, hoursText, minute, now, timeText } from "../base/time.ts";
 import { visible } from "../base/words.ts";
@@ -115,7 +116,7 @@ function Elections({ past, axis }: { past: Past; axis: Stretch }) {
           </span>
         ))}
       </div>
-      <div class="tell cut">{visible(names) || t.noElection}</div>
+      <div class="tell cut">{contact.value.kind === "leaderless" ? t.states.leaderless : visible(names) || t.noElection}</div>
     </>
   );
 }

@@ -44,13 +44,16 @@ export function lanesOf({ services, nodes }: Catalog, spans: readonly Span[], st
   return [...lanes.values()].sort((a, b) => rank(b) - rank(a));
 }
 
+const rangeMin = 10_000;
 const fittingMinutes = [0.5, 1, 2, 3, 4, 8, 12, 16, 24, 40, 60, 120, 180, 240, 360, 480, 720, 1080, 1440];
 
 /** The shortest range, in milliseconds, that holds the lanes' spans, or else all that is known. */
 export function fittingRange(lanes: readonly Lane[], knownFrom: number, now: number): number {
   const oldest = Math.min(...lanes.map(({ spans }) => spans.at(-1)?.from ?? Infinity));
   const age = now - (oldest < Infinity ? oldest : knownFrom);
-  return 60_000 * (fittingMinutes.find((minutes) => minutes * 60_000 > age) ?? fittingMinutes.at(-1)!);
+  const round = 60_000 * (fittingMinutes.find((minutes) => minutes * 60_000 > age) ?? fittingMinutes.at(-1)!);
+  // The axis of a young cluster begins just before its history.
+  return Math.min(round, Math.max(rangeMin, 1.04 * (now - knownFrom)));
 }
 
 export interface Outcome extends Period {

@@ -56,7 +56,7 @@ export const t = words(
       started: (span: string, _: string) => `started in ${span}`,
       ended: (span: string, state: string) => `${state.toLowerCase()} ${span}, ended`,
     },
-    repeated: (n: number) => `${figure(n)} times, `,
+    repeated: (n: number) => `${figure(n)} failures, `,
     remembered: (time: string) => `known since ${time}`,
     now: "now",
     leader: "Leader",
