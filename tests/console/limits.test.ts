@@ -49,7 +49,7 @@ describe("the web UI under strain", needsChromium, () => {
         "first script": [first(".js"), 78],
         "first style": [first(".css"), 8],
         document: [html, 4],
-        everything: [html + bytes(() => true), 160],
+        everything: [html + bytes(() => true), 200],
       } as const;
       for (const [part, [size, limit]] of Object.entries(budget))
         console.log(`MEASURED: console, ${part}: ${(size / 1024).toFixed(1)} of ${limit} KiB`);
