@@ -77,6 +77,15 @@ describe("createCluster", () => {
     );
   });
 
+  it("leaves no agent running when restarts overlap with each other and with a stop", async () => {
+    const cluster = await createCluster({ servers: 1 });
+    const server = cluster.servers[0]!;
+    const restarted = [server.restart(), server.restart()].map((done) => done.then(() => server.url));
+    await cluster.stop();
+    for (const url of await Promise.all(restarted)) await assert.rejects(fetch(`${url}/v1/status/leader`));
+    await assert.rejects(server.restart(), /server-1 cannot restart, because its cluster has stopped/);
+  });
+
   it("refuses a misspelt option, as createAgent does", async () => {
     await assert.rejects(createCluster({ server: 1 } as never), /createCluster has no option "server". It takes servers,/);
     await assert.rejects(createAgent({ datadir: "a" } as never), /createAgent has no option "datadir". It takes .*dataDir/);

@@ -69,7 +69,9 @@ interface Shared {
   readonly options: CreateClusterOptions;
   readonly clock: Clock;
   readonly network: MemoryNetwork;
+  readonly members: ClusterMember[];
   readonly running: Set<ClusterMember>;
+  isStopped: boolean;
 }
 
 /** Resolves when all members can read and write. If this rejects, nothing is left running. */
@@ -81,9 +83,18 @@ export async function createEmbeddedCluster(preset: Preset, options: CreateClust
     throw new AgentError("config-invalid", { message });
   }
   const { clock } = preset.createRuntime({ logSink() {}, logLevel: "error" });
-  const shared: Shared = { preset, options, clock, network: new MemoryNetwork(clock), running: new Set() };
-  const all = async (act: (member: ClusterMember) => Promise<void>) => void (await Promise.all([...shared.running].map(act)));
+  const shared: Shared = {
+    preset,
+    options,
+    clock,
+    network: new MemoryNetwork(clock),
+    members: [],
+    running: new Set(),
+    isStopped: false,
+  };
+  const all = async (act: (member: ClusterMember) => Promise<void>) => void (await Promise.all(shared.members.map(act)));
   const stop = (): Promise<void> => {
+    shared.isStopped = true;
     shared.network.healAll(); // an agent that stops waits for its calls
     return all((member) => member.stop()).finally(() => shared.network.close());
   };
@@ -97,8 +108,8 @@ export async function createEmbeddedCluster(preset: Preset, options: CreateClust
     throw error;
   }
   return {
-    servers: [...shared.running].slice(0, servers),
-    clients: [...shared.running].slice(servers),
+    servers: shared.members.slice(0, servers),
+    clients: shared.members.slice(servers),
     leader: () => leaderOf(shared),
     heal: () => all((member) => member.heal()),
     stop,
@@ -108,7 +119,8 @@ export async function createEmbeddedCluster(preset: Preset, options: CreateClust
 
 const addressOf = (member: ClusterMember): string => member.config.advertiseAddr;
 
-async function addMember({ preset, options, network, running }: Shared, name: string, role: object): Promise<void> {
+async function addMember(shared: Shared, name: string, role: object): Promise<void> {
+  const { preset, options, network, running } = shared;
   const machine = network.add(name);
   const { address } = machine;
   const { config = {}, plugins = [], log } = options;
@@ -124,25 +136,38 @@ async function addMember({ preset, options, network, running }: Shared, name: st
       },
     );
   let agent = await start({ start_join: others() });
-  const stop = (): Promise<void> => {
+  let restarting: Promise<void> | undefined;
+  // An agent that is starting cannot be ended yet, and would run on unnoticed.
+  const afterRestart = (act: () => Promise<void>) => (): Promise<void> => (restarting ? restarting.then(act, act) : act());
+  const end = (): Promise<void> => {
     running.delete(member);
     return agent.stop();
+  };
+  const stop = afterRestart(end);
+  const kill = afterRestart(() => {
+    network.kill(machine);
+    return end();
+  });
+  const restart = async (): Promise<void> => {
+    if (shared.isStopped)
+      throw new AgentError("bad-request", { message: `${name} cannot restart, because its cluster has stopped` });
+    await kill();
+    network.restart(machine);
+    // `start_join` would fail the start behind a partition.
+    agent = await start({ retry_join: others() });
+    running.add(Object.assign(copyFields(member, agent), own));
   };
   const own = {
     name,
     joinAddress: undefined,
     stop,
     [Symbol.asyncDispose]: stop,
-    kill() {
-      network.kill(machine);
-      return stop();
-    },
-    async restart() {
-      await member.kill();
-      network.restart(machine);
-      // `start_join` would fail the start behind a partition.
-      agent = await start({ retry_join: others() });
-      running.add(Object.assign(copyFields(member, agent), own));
+    kill,
+    restart(): Promise<void> {
+      restarting ??= restart().finally(() => {
+        restarting = undefined;
+      });
+      return restarting;
     },
     partition: (...companions: readonly ClusterMember[]) => network.partition([address, ...companions.map(addressOf)]),
     async heal() {
@@ -153,6 +178,7 @@ async function addMember({ preset, options, network, running }: Shared, name: st
     },
   };
   const member: ClusterMember = Object.assign(copyFields({}, agent), own);
+  shared.members.push(member);
   running.add(member);
 }
 
