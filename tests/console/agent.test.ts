@@ -115,6 +115,21 @@ describe("a server with TLS and ACLs", needsChromium, () => {
       await sees(page.getByRole("table"), "first");
     }));
 
+  it("closes a join code when Back restores a page that has missed the sign-out", () =>
+    visit(url("nodes"), {}, async (page) => {
+      await page.getByRole("switch", { name: "Stay signed in" }).click();
+      await signIn(page, managementSecret);
+      for (const name of ["Add a node", "Create a join code"]) await button(page, name).click();
+      await sees(page, "-join-code=");
+      // The browser of the tests has no such cache, but a page's own write causes no event.
+      await page.evaluate((name) => {
+        localStorage.removeItem(`proconsul.token.${name}`);
+        dispatchEvent(new PageTransitionEvent("pageshow", { persisted: true }));
+      }, datacenter);
+      await sees(page, `Sign in to ${datacenter}`);
+      assert.ok(!(await page.content()).includes("-join-code="));
+    }));
+
   it("stays signed in only on request, until any tab signs out", () =>
     visitWith(managementSecret, "settings", {}, async (first) => {
       const openTab = async () => {

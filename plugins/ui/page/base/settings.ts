@@ -43,6 +43,12 @@ const savedToken = canStaySignedIn ? stored<string>(savedName, "") : signal("");
 addEventListener("storage", ({ key, newValue }) => {
   if ((key === null || key === `proconsul.${savedName}`) && newValue === null) savedToken.value = "";
 });
+// A page in the back/forward cache gets no storage events.
+addEventListener("pageshow", ({ persisted }) =>
+  tolerate(() => {
+    if (persisted && localStorage.getItem(`proconsul.${savedName}`) === null) savedToken.value = "";
+  }),
+);
 
 export const isTokenSaved = computed(() => tabToken.value === "" && savedToken.value !== "");
 
@@ -58,6 +64,15 @@ export function signOut(): void {
   // Another tab may have saved a token since this one was opened.
   tolerate(() => localStorage.removeItem(`proconsul.${savedName}`));
   signIn("", true);
+}
+
+/** For data that was read with a token, and that the next person at this browser must not find. */
+export function onSignOut(forget: () => void): void {
+  let before = settings.token.peek();
+  settings.token.subscribe((token) => {
+    if (token === "" && before !== "") forget();
+    before = token;
+  });
 }
 
 export const settings = {

@@ -6,7 +6,7 @@ import { statusOf } from "../base/api.ts";
 import { useCommands } from "../base/commands.ts";
 import { useKeys } from "../base/keyboard.ts";
 import { datacenter } from "../base/router.ts";
-import { settings } from "../base/settings.ts";
+import { onSignOut, settings } from "../base/settings.ts";
 import { Comparison, Source, SourceInput } from "../kv/source.tsx";
 import { useMistake, Validity } from "../kv/value/validity.tsx";
 import { Details, explain } from "../parts/notices.tsx";
@@ -20,8 +20,11 @@ interface Draft {
   readonly text: string;
 }
 
-/** Drafts outlive a look at another page, but not the tab. */
+/** Drafts outlive a look at another page, but not the tab or a sign-out. */
 const drafts = signal<ReadonlyMap<string, Draft>>(new Map());
+onSignOut(() => {
+  drafts.value = new Map();
+});
 const isUnsaved = (draft: Draft | undefined): boolean => draft !== undefined && draft.text !== draft.base;
 
 addEventListener("beforeunload", (event) => {

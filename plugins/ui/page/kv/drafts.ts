@@ -1,6 +1,7 @@
-/** Edits in progress. They outlive a look at another key or page, but not the tab. */
+/** Edits in progress. They outlive a look at another key or page, but not the tab or a sign-out. */
 import { signal } from "@preact/signals";
 import { datacenter } from "../base/router.ts";
+import { onSignOut } from "../base/settings.ts";
 import { type Entry, textOf } from "./store/pairs.ts";
 import { progress } from "./store/store.ts";
 
@@ -13,6 +14,9 @@ export interface Draft {
 }
 
 const drafts = signal<ReadonlyMap<string, Draft>>(new Map());
+onSignOut(() => {
+  drafts.value = new Map();
+});
 
 export const draftOf = (key: string): Draft | undefined => drafts.value.get(`${datacenter.value} ${key}`);
 

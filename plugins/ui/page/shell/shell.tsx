@@ -31,7 +31,7 @@ export function Shell() {
   useSignalEffect(applySettings);
   useSignalEffect(completeAddress);
   useSignInWhenLockedOut();
-  useLayoutEffect(closeDialog, [page, datacenter.value]);
+  useLayoutEffect(closeDialog, [page, scope.value]);
   useKeys({
     "Mod+k": openPalette,
     "?": () => openDialog(<AllKeys />),
