@@ -311,6 +311,42 @@ describe("the service mesh in the web UI", needsChromium, () => {
     assert.equal((await api.get(`/v1/query/${ID}`))[0].Token, managementSecret);
   });
 
+  it("takes no name for another one that differs by a space or a namespace", () =>
+    open("intentions/web%20/cache", async (page) => {
+      for (const name of ["Allow", "Save"]) await button(page, name).click();
+      await sees(page, "Saved web");
+      assert.equal((await api.get("/v1/connect/intentions/check?source=web&destination=cache")).Allowed, false);
+      await page.goto(url("/ui/dc1/intentions?source=web&destination=default/api"));
+      await sees(page.locator(".answer"), "the page cannot ask about this name");
+    }));
+
+  it("does not say that a service has no callers if the token hides them", async () => {
+    const token = await tokenWith(fetchHere, 'service "db" { policy = "read" } node_prefix "" { policy = "read" }');
+    const act = async (page: Page) => {
+      await sees(page, "There may be calls of proxies that your token may not read.");
+      assert.equal(await page.getByText("No proxy has db as an upstream.").count(), 0);
+    };
+    await open("services/db/topology", act, { token });
+  });
+
+  it("forgets drafts at a sign-out", async () => {
+    await api.put("/v1/kv/password", "hunter2");
+    await open("config/entries/service-defaults/api", async (page) => {
+      await button(page, "Edit").click();
+      await type(page, "{ hunter2");
+      await link(page, "Key/value").click();
+      await link(page, "password").click();
+      await button(page, "Edit").click();
+      await page.locator("textarea").fill("hunter2, edited");
+      const warnsOnLeaving = () => page.evaluate(() => !dispatchEvent(new Event("beforeunload", { cancelable: true })));
+      await page.locator('.side a[href$="/settings"]').first().click();
+      assert.equal(await warnsOnLeaving(), true);
+      await button(page, "Sign out").click();
+      await sees(page, "This datacenter asks for a token.");
+      assert.equal(await warnsOnLeaving(), false);
+    });
+  });
+
   it("says what an agent without the plugins lacks", () =>
     open("services/api", async (page) => {
       await heading(page, "api");

@@ -32,6 +32,11 @@ describe("the web UI's intentions", () => {
     it(`orders for web → db the match by ${by}: ${matched}`, () =>
       assert.equal(textOf(applying(intention("web db"), listOf(matched), by)), expected));
 
+  it("takes L7 permissions for another spelling of the destination as a denial, as the agent does", () => {
+    const matched: Intention = { ...intention("web DB"), Action: "", Permissions: [{ Action: "allow" }] };
+    assert.deepEqual(applying(intention("web db"), [matched], "source").map(effectOf), ["deny"]);
+  });
+
   const deletions = [
     ["web db allow", "web * allow, * db deny, * * deny", "* db deny"],
     ["* db deny", "web db deny, web * allow, api * allow, * * deny", "api * allow, * * deny"],

@@ -62,7 +62,7 @@ export async function request(method: string, path: string, options: RequestOpti
   throw apiError(response.status, (await response.text()).trim() || `HTTP ${response.status}`);
 }
 
-const apiError = (status: number, text: string): ApiError => Object.assign(new Error(text), { status });
+export const apiError = (status: number, text: string): ApiError => Object.assign(new Error(text), { status });
 
 /** As {@link request}, and parses the answer as JSON. An empty answer is null. */
 export async function call<Answer>(method: string, path: string, options?: RequestOptions): Promise<Answer> {

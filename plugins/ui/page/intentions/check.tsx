@@ -6,7 +6,7 @@ import { visible } from "../base/words.ts";
 import { Button, Failure } from "../parts/parts.ts";
 import { EffectMark, IntentionLink, Permissions, serviceNames } from "./marks.tsx";
 import { applying, effectOf, isBetween, type Pair } from "./model.ts";
-import { pageOf, useCheck, useMatch } from "./store.ts";
+import { canAskAbout, pageOf, useCheck, useMatch } from "./store.ts";
 import { t } from "./words.ts";
 
 export function Check() {
@@ -15,7 +15,7 @@ export function Check() {
   const [source, destination] = [form.source.trim(), form.destination.trim()];
   // An answer must not stand under another question.
   const isAsked = source !== "" && destination !== "" && source === SourceName && destination === DestinationName;
-  const fault = !source || !destination ? t.needsNames : [source, destination].includes("*") ? t.noWildcard : undefined;
+  const fault = faultOf([source, destination]);
   return (
     <Card title={t.mayIt}>
       <form class="stack">
@@ -35,10 +35,17 @@ export function Check() {
         </p>
       </form>
       <div class="stack answer" role="status">
+        {fault === t.hasSlash && <p class="dim">{fault}</p>}
         {isAsked && !fault && <Answer pair={{ SourceName, DestinationName }} />}
       </div>
     </Card>
   );
+}
+
+function faultOf(names: readonly string[]): string | undefined {
+  if (names.includes("")) return t.needsNames;
+  if (names.includes("*")) return t.noWildcard;
+  return names.every(canAskAbout) ? undefined : t.hasSlash;
 }
 
 function Answer({ pair }: { pair: Pair }) {

@@ -52,8 +52,12 @@ function Form({ named, saved }: { named: Pair | undefined; saved: Intention | un
   const [typed, setTyped] = useState({ SourceName: "", DestinationName: "" });
   const [draft, setDraft] = useState<{ base: Intention | undefined; changes: Changes }>();
   const base = draft ? draft.base : saved;
-  const { SourceName, DestinationName } = named ?? typed;
-  const pair = { SourceName: SourceName.trim(), DestinationName: DestinationName.trim() };
+  // Only typed names are trimmed: a link about the service "web " must not open anything for "web".
+  const { SourceName, DestinationName } = named ?? {
+    SourceName: typed.SourceName.trim(),
+    DestinationName: typed.DestinationName.trim(),
+  };
+  const pair = { SourceName, DestinationName };
   const shown = { ...base, ...draft?.changes };
   const edit = (more: Changes) => setDraft({ base, changes: { ...draft?.changes, ...more } });
   const isOvertaken = (base && contentOf(base)) !== (saved && contentOf(saved));

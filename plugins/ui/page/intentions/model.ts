@@ -55,7 +55,8 @@ export const isBetween = (one: Pair, other: Pair): boolean =>
 
 /**
  * The intentions that apply to a connection, the deciding one first. `matched` is the agent's match
- * for the end `by`. The agent has compared that end, by its own rules about case.
+ * for the end `by`. The agent has compared that end, by its own rules about case. For another
+ * spelling of the destination, L7 permissions count as a denial.
  */
 export function applying(pair: Pair, matched: readonly Intention[], by: "source" | "destination"): Intention[] {
   const isExact = (one: Intention) => one.DestinationName === pair.DestinationName;
@@ -66,6 +67,10 @@ export function applying(pair: Pair, matched: readonly Intention[], by: "source"
       : one.DestinationName === "*" || isExact(one) || (isRespelled(one) && effectOf(one) !== "allow");
   return matched
     .filter((one) => peerOf(one) === "" && covers(one))
+    .map(
+      (one): Intention =>
+        by === "source" && isRespelled(one) && !isExact(one) ? { ...one, Action: "deny", Permissions: [] } : one,
+    )
     .sort((a, b) => b.Precedence - a.Precedence || Number(isExact(b)) - Number(isExact(a)));
 }
 

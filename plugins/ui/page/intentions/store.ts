@@ -2,7 +2,7 @@
  * Reads and writes intentions. Those with an ID are written by it, which keeps the IDs. All others
  * are sources of a `service-intentions` entry, which is written with check-and-set.
  */
-import { call, request } from "../base/api.ts";
+import { apiError, call, request } from "../base/api.ts";
 import { type Live, useLive } from "../base/live.ts";
 import { href } from "../base/router.ts";
 import { entryPath, inPrimary, isUnknownKind } from "../config/entry-api.ts";
@@ -19,14 +19,23 @@ async function readMatch(response: Response): Promise<Intention[]> {
   return Object.values<Intention[] | null>(await response.json())[0] ?? [];
 }
 
+/** A match and a check read "a/b" as the service b of the namespace a. */
+export const canAskAbout = (name: string | undefined): boolean => !name?.includes("/");
+const unaskable = (): Live<never> => ({ error: apiError(400, t.hasSlash) });
+
 /** Unlike the list, a match hides no intention from a token: it is complete, or it is denied. */
-export const useMatch = (by: "source" | "destination", name: string | undefined): Live<Intention[]> =>
-  useLive(name === undefined ? undefined : "connect/intentions/match", { query: { by, name }, read: readMatch });
+export function useMatch(by: "source" | "destination", name: string | undefined): Live<Intention[]> {
+  const path = name !== undefined && canAskAbout(name) ? "connect/intentions/match" : undefined;
+  const live = useLive(path, { query: { by, name }, read: readMatch });
+  return canAskAbout(name) ? live : unaskable();
+}
 
 /** The agent's own answer. For a pair to which no intention applies, it is the default policy. */
 export function useCheck(pair: Pair | undefined): Live<Action> {
   const query = { source: pair?.SourceName, destination: pair?.DestinationName };
-  return useLive(pair && "connect/intentions/check", { query, every: checkInterval, read: readCheck });
+  const canAsk = Object.values(query).every(canAskAbout);
+  const live = useLive(pair && canAsk ? "connect/intentions/check" : undefined, { query, every: checkInterval, read: readCheck });
+  return canAsk ? live : unaskable();
 }
 
 const checkInterval = 2000;

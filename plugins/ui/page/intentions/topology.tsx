@@ -9,6 +9,7 @@ import { figure, visible } from "../base/words.ts";
 import { Card } from "../catalog/detail.tsx";
 import { type Catalog, compareNames, healthyOf, type Service } from "../catalog/model.ts";
 import { Icon, Mark } from "../parts/parts.ts";
+import { useDenied } from "../sign-in/access.ts";
 import { EffectMark, IntentionLink } from "./marks.tsx";
 import {
   type Action,
@@ -20,7 +21,7 @@ import {
   type Neighbour,
   type Pair,
 } from "./model.ts";
-import { pageOf, useCheck, useMatch } from "./store.ts";
+import { canAskAbout, pageOf, useCheck, useMatch } from "./store.ts";
 import { t } from "./words.ts";
 
 type Summary = { readonly Name: string; readonly Datacenter?: string; readonly PeerName?: string };
@@ -37,7 +38,8 @@ export function Topology({ service, catalog }: { service: Service; catalog: Cata
   const inferred = useLive<Inferred>(path, { query: { kind }, every: inferenceInterval });
   const declared = useMemo(() => declaredNeighbours(name, catalog.services, datacenter.value), [name, catalog]);
   const services = useMemo(() => new Map(catalog.services.map((one) => [one.name, one])), [catalog]);
-  const shared = { centre: name, services };
+  const isPartial = [useDenied("service"), useDenied("node")].includes(true);
+  const shared = { isPartial, centre: name, services };
   return (
     <div class="stack">
       <div class="topology">
@@ -74,13 +76,15 @@ function joined(declared: readonly Neighbour[], summaries: readonly Summary[] | 
 
 interface SideProps {
   readonly centre: string;
+  /** True if the token may not read all proxies. */
+  readonly isPartial: boolean;
   /** The end of the calls at which the centre is. */
   readonly by: "source" | "destination";
   readonly neighbours: readonly Neighbour[];
   readonly services: ReadonlyMap<string, Service>;
 }
 
-function Side({ centre, by, neighbours, services }: SideProps) {
+function Side({ centre, isPartial, by, neighbours, services }: SideProps) {
   const matched = useMatch(by, centre);
   const calls = neighbours.slice(0, neighboursMax).map((neighbour) => {
     const [SourceName, DestinationName] = by === "source" ? [centre, neighbour.name] : [neighbour.name, centre];
@@ -89,11 +93,13 @@ function Side({ centre, by, neighbours, services }: SideProps) {
   });
   // One call without an intention tells the default policy for all. The token must be able to read
   // its destination, which is certain for one in the catalog.
-  const undecided = calls.filter((call) => matched.data && !call.deciding && !call.neighbour.elsewhere);
+  const undecided = calls.filter(
+    (call) => matched.data && !call.deciding && !call.neighbour.elsewhere && canAskAbout(call.neighbour.name),
+  );
   const fallback = useCheck((undecided.find(({ pair }) => services.has(pair.DestinationName)) ?? undecided[0])?.pair).data;
   return (
     <Card title={t.sides[by]} beside={<span class="faint small">{figure(neighbours.length)}</span>}>
-      {calls.length === 0 && <p class="pad dim">{t.noNeighbour[by](visible(centre))}</p>}
+      {calls.length === 0 && !isPartial && <p class="pad dim">{t.noNeighbour[by](visible(centre))}</p>}
       <ul class="calls" aria-label={t.sides[by]}>
         {calls.map(({ neighbour, ...call }) => (
           <li key={JSON.stringify(neighbour)}>
@@ -108,6 +114,7 @@ function Side({ centre, by, neighbours, services }: SideProps) {
           </li>
         ))}
       </ul>
+      {isPartial && <p class="pad small dim">{t.callsHidden}</p>}
       {neighbours.length > calls.length && <p class="pad small dim">{t.firstOf(calls.length, neighbours.length)}</p>}
     </Card>
   );

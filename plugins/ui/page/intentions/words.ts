@@ -70,6 +70,8 @@ export const t = words(
     },
     healthy: (n: number, all: number) => `${figure(n)} of ${figure(all)} healthy`,
     unregistered: "Not registered, or hidden from your token",
+    callsHidden: "There may be calls of proxies that your token may not read.",
+    hasSlash: "The agent reads a slash in a name as the end of a namespace, so the page cannot ask about this name.",
     inferred: "inferred",
     elsewhere: {
       query: (_: string) => "A prepared query. The service that it finds decides health and intention.",
@@ -155,6 +157,8 @@ export const t = words(
     },
     healthy: (n, all) => `${figure(n)} / ${figure(all)} 个实例健康`,
     unregistered: "未注册，或您的令牌无权查看",
+    callsHidden: "可能还有您的令牌无权查看的代理发起的调用。",
+    hasSlash: "代理会将名称中的斜杠视为命名空间分隔符，因此页面无法查询此名称。",
     inferred: "推断",
     elsewhere: {
       query: () => "预设查询。健康状态和意图取决于查询到的服务。",
