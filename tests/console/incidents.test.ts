@@ -157,7 +157,7 @@ describe("the web UI during incidents", needsChromium, () => {
     watch(async (page) => {
       await sees(card(page), "Healthy");
       await site.group.kill(site.group.servers[2]!);
-      await caption(page, "consul-3", /^critical for/);
+      await caption(page, "consul-3", /^failed for/);
       await site.put("/v1/operator/autopilot/configuration", {
         CleanupDeadServers: true,
         LastContactThreshold: "5s",

@@ -213,6 +213,7 @@ describe("the playground", () => {
       await sees(consoleOf(page).locator(".foot"), "Live");
       await press(page, "Partition client-1");
       await sees(connection(page), "It reaches no server");
+      await sees(consoleOf(page).locator(".foot"), "No server answers");
       await accessible(page);
       await page.keyboard.press("Enter");
       await insist(

@@ -49,11 +49,12 @@ export interface Server extends Peer {
 export interface ClusterHealth {
   /**
    * - "leaderless": nothing can be written.
+   * - "noQuorum": Raft's last answer names a leader, but the agent reaches too few voters to keep one.
    * - "atRisk": the next failure of a voter loses the quorum.
    * - "degraded": a server has failed or is unhealthy, and another one may fail.
    * - "single": there is one server, and no sign that there should be more.
    */
-  readonly state: "leaderless" | "atRisk" | "degraded" | "single" | "healthy" | "unknown";
+  readonly state: "leaderless" | "noQuorum" | "atRisk" | "degraded" | "single" | "healthy" | "unknown";
   readonly servers: readonly Server[];
   readonly leader: Server | undefined;
   readonly voters: number;
@@ -87,13 +88,15 @@ export function clusterHealth({ peers, autopilot, members = [] }: ClusterAnswers
   // Gossip can show that no failure is tolerated, but only autopilot can show that one is.
   const atMost = Math.max(0, voters.filter((server) => !isImpaired(server)).length - quorum);
   const reported = reports.length > 0 ? Math.min(atMost, autopilot!.FailureTolerance) : undefined;
-  const tolerance = leader && (atMost === 0 ? 0 : reported);
+  const isReached = voters.filter(({ state }) => state !== "failed").length >= quorum;
+  const tolerance = leader && isReached ? (atMost === 0 ? 0 : reported) : undefined;
   const removed = gossiping
     .filter(({ Name, Status }) => Status !== memberStatus.alive && !servers.some(({ Node }) => Node === Name))
     .map(({ Name }) => Name);
   const stateOf = (): ClusterHealth["state"] => {
     if (peers === undefined) return "unknown";
     if (leader === undefined) return "leaderless";
+    if (!isReached) return "noQuorum";
     if (servers.length === 1 && removed.length === 0 && !gossiping.some(({ Tags }) => Number(Tags.expect) > 1)) return "single";
     if (tolerance === 0) return "atRisk";
     if (servers.some(isImpaired)) return "degraded";

@@ -96,6 +96,8 @@ describe("the health of the cluster", () => {
     ["L", 0, "single", 0],
     ["Laa", undefined, "unknown", undefined],
     ["Lhh", undefined, "unknown", undefined],
+    ["Lff", 1, "noQuorum", undefined],
+    ["Lafff", undefined, "noQuorum", undefined],
     ["aff", 1, "leaderless", undefined],
     ["", undefined, "leaderless", undefined],
   ];

@@ -104,19 +104,27 @@ async function beat(stop: AbortSignal): Promise<void> {
 
 /** Undefined if the agent is silent, or a proxy answers in its place. */
 async function sound(): Promise<Contact | undefined> {
+  const options = { query: { stale: true }, accept: [403, 429], signal: AbortSignal.timeout(beatTimeMax) };
   try {
-    const options = { query: { stale: true }, accept: [403, 429], signal: AbortSignal.timeout(beatTimeMax) };
     const response = await request("GET", "catalog/node/-", options);
     await response.text();
     if (response.headers.get("X-Consul-KnownLeader") === "false") return { kind: "leaderless" };
     const age = Number(response.headers.get("X-Consul-LastContact"));
     return age > freshAgeMax ? { kind: "stale", age } : live;
   } catch (error) {
+    if (options.signal.aborted) return (await answersAlone()) ? { kind: "unreachable", reason: "" } : undefined;
     if (statusOf(error) !== 500) return undefined;
     const reason = (error as Error).message;
     return /leader/i.test(reason) ? { kind: "leaderless" } : { kind: "unreachable", reason };
   }
 }
+
+/** In a partition, a client's calls to its servers hang, while the client itself still answers. */
+const answersAlone = (): Promise<boolean> =>
+  call("GET", "agent/self", { signal: AbortSignal.timeout(beatInterval) }).then(
+    () => true,
+    (error) => statusOf(error) === 403,
+  );
 
 /** Returns false if it has to be repeated. */
 async function getAcquainted(stop: AbortSignal): Promise<boolean> {

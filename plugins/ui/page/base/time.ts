@@ -40,7 +40,7 @@ const units = words(
 
 /** "40 s", "47 min", "8 h", "3 days". */
 export function durationText(span: number): string {
-  if (span < minute) return `${Math.max(0, Math.floor(span / 1000))} ${units.second}`;
+  if (span < minute) return `${Math.max(1, Math.floor(span / 1000))} ${units.second}`;
   if (span < 2 * hour) return `${Math.floor(span / minute)} ${units.minute}`;
   return span < 2 * day ? `${Math.floor(span / hour)} ${units.hour}` : units.days(Math.floor(span / day));
 }

@@ -12,6 +12,7 @@ const servers = (count: number): string => `${spelled(count)} server${count === 
 const t = words(
   {
     leaderless: () => "The cluster has no leader",
+    noQuorum: () => "This agent reaches too few servers",
     atRisk: () => "The cluster cannot lose another server",
     degraded: (spare?: number) =>
       `The cluster is degraded${spare ? ` and can lose ${spelled(spare)} more server${spare === 1 ? "" : "s"}` : ""}`,
@@ -25,10 +26,13 @@ const t = words(
     quorum: (alive: number, all: number, needed: number) =>
       `${alive} of ${all} voters ${alive === 1 ? "is" : "are"} alive; the quorum is ${needed}.`,
     nextFailure: "The next failure stops all writes.",
+    electing: "That is enough for an election, unless some have just failed or cannot reach each other.",
+    partitioned: "A network partition looks the same, so ask another agent too.",
     alone: "That suits development. It takes three to survive a failure.",
   },
   {
     leaderless: () => "集群没有领导者",
+    noQuorum: () => "此代理可达的服务器不足法定人数",
     atRisk: () => "集群无法再容忍服务器故障",
     degraded: (spare) => `集群已降级${spare ? `，还可容忍 ${spare} 台服务器故障` : ""}`,
     single: () => "集群只有一台服务器",
@@ -40,12 +44,15 @@ const t = words(
     removed: (names) => `已不在集群中：${names}。`,
     quorum: (alive, all, needed) => `${all} 个投票者中 ${alive} 个在线，法定人数为 ${needed}。`,
     nextFailure: "再有一台故障，所有写入都将停止。",
+    electing: "足以进行选举，除非有服务器刚刚故障或彼此无法连通。",
+    partitioned: "网络分区也会如此，请同时查看其他代理。",
     alone: "适合开发环境。容忍故障需要三台服务器。",
   },
 );
 
 export const clusterMarks = {
   leaderless: "down",
+  noQuorum: "down",
   atRisk: "degraded",
   degraded: "degraded",
   single: "ok",
@@ -65,7 +72,11 @@ export function clusterDetails(cluster: ClusterHealth, changes: readonly Change[
       (change): change is Change & { Kind: "check" } =>
         change.Kind === "check" && change.Before?.Node === name && change.Before.CheckID === gossipCheck,
     )?.Before?.Status === "critical";
-  const named = (state: Server["state"]) => cluster.servers.filter((one) => one.state === state).map(({ Node }) => Node);
+  const named = (state: Server["state"]) =>
+    cluster.servers
+      .filter((one) => one.state === state)
+      .map(({ Node }) => Node)
+      .sort();
   const say = (sentence: (names: string, n: number) => string, names: readonly string[]) =>
     names.length > 0 && sentence(common.list(names.slice(0, namedMax).map(visible), names.length - namedMax), names.length);
   const gone = state === "atRisk" ? removed : [];
@@ -79,6 +90,8 @@ export function clusterDetails(cluster: ClusterHealth, changes: readonly Change[
     ),
     votersAlive > 0 && t.quorum(votersAlive, voters, quorum),
     state === "atRisk" && t.nextFailure,
+    state === "leaderless" && votersAlive >= quorum && t.electing,
+    state === "noQuorum" && t.partitioned,
   ]
     .filter(Boolean)
     .join(" ");

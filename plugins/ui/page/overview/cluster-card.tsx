@@ -70,7 +70,7 @@ export function ClusterCard({ catalog, cluster, past }: { catalog: Catalog; clus
               nodes.map(({ agent }) => (agent === "lost" ? "failed" : agent)),
             ),
           ],
-          [common.instances, state !== "leaderless" && t.instancesPassing(instances.length, countOf(instances, "ok"))],
+          [common.instances, clusterMarks[state] !== "down" && t.instancesPassing(instances.length, countOf(instances, "ok"))],
           [t.keys, keys && figure(keys)],
         ]}
       />

@@ -5,7 +5,7 @@ import { href, route, setQuery } from "../base/router.ts";
 import { day, durationText, hoursText, minute, now, timeText } from "../base/time.ts";
 import { visible } from "../base/words.ts";
 import { Card } from "../catalog/detail.tsx";
-import type { Catalog } from "../catalog/model.ts";
+import { type Catalog, gossipCheck } from "../catalog/model.ts";
 import type { Past } from "../catalog/past.ts";
 import type { Stretch } from "../catalog/spans.ts";
 import { t as common } from "../catalog/words.ts";
@@ -37,7 +37,7 @@ export function Lanes({ catalog, past }: { catalog: Catalog; past: Past }) {
         options={[[0, t.auto], ...ranges.map((range) => [range, hoursText(range * minute)] as const)]}
         onChange={(range) => setQuery({ range: range ? String(range) : "" })}
       />
-      <a class="small faint no-phone" href={href(["events"])}>
+      <a class="small faint no-phone roomy" href={href(["events"])}>
         {common.allEvents}
       </a>
     </>
@@ -70,7 +70,13 @@ function Row({ lane, past, axis }: { lane: Lane; past: Past; axis: Stretch }) {
     ...past.spans.filter(({ check }) => kind === "service" && check.ServiceID === ""),
   ]);
   const lasted = outcome && durationText(Math.min(outcome.to, axis.to) - outcome.from);
-  const told = outcome && t.outcomes[outcome.kind](lasted!, healthWords[outcome.health]);
+  const hasFailed =
+    kind === "node" &&
+    outcome?.health === "crit" &&
+    spans.some(({ check, to }) => check.CheckID === gossipCheck && to >= outcome.to);
+  // A service that is still there has lost an instance, and was not removed itself.
+  const ending = outcome?.kind === "removed" && subject?.kind === "service" ? "shrunk" : outcome?.kind;
+  const told = outcome && t.outcomes[ending!](lasted!, hasFailed ? common.lost : healthWords[outcome.health]);
   const note = health === "maint" && visible(spans.find((span) => span.health === health)?.check.Notes ?? "");
   const caption = note || (outcome && (outcome.failures > 1 ? t.repeated(outcome.failures) : "") + told);
   return (

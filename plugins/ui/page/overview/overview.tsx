@@ -66,7 +66,7 @@ function Overview({ catalog, cluster }: { catalog: Catalog; cluster: ClusterHeal
   return (
     <>
       <Lede catalog={catalog} cluster={cluster} troubles={troubles} past={past} />
-      <div class="stack overview" data-contact={contact.value.kind}>
+      <div class="stack overview" data-contact={cluster.state === "noQuorum" ? "unreachable" : contact.value.kind}>
         {!isCalm && <Todo troubles={troubles} servers={servers} />}
         <div class={past ? "cols two level" : ""}>
           {past && <Lanes catalog={catalog} past={past} />}
@@ -85,6 +85,8 @@ interface LedeProps {
   readonly past: Past | undefined;
 }
 
+const isOutOfContact = (): boolean => ["lost", "unreachable"].includes(contact.value.kind);
+
 /** Names the worst thing that is true. */
 function headlineOf({ catalog: { services }, cluster, troubles }: LedeProps): [Health, string] {
   const ofServices = (health: "down" | "degraded" | "warn" | "starting"): [Health, string] | undefined => {
@@ -99,17 +101,17 @@ function headlineOf({ catalog: { services }, cluster, troubles }: LedeProps): [H
   const ofCluster: [Health, string] | undefined = needsAttention(cluster)
     ? [clusterMarks[cluster.state], clusterHeadline(cluster)]
     : undefined;
-  if (cluster.state === "leaderless") return ofCluster!;
+  if (isOutOfContact()) return ["lost", t.unknown];
+  if (ofCluster?.[0] === "down") return ofCluster;
   const worst =
     ofServices("down") ?? ofCluster ?? ofServices("degraded") ?? ofNodes("crit") ?? ofServices("warn") ?? ofNodes("warn");
-  if (worst) return worst;
-  if (["lost", "unreachable"].includes(contact.value.kind)) return ["lost", t.unknown];
-  return ofServices("starting") ?? ["ok", t.passing(countOf(services, "ok"), countOf(services, "maint"))];
+  return worst ?? ofServices("starting") ?? ["ok", t.passing(countOf(services, "ok"), countOf(services, "maint"))];
 }
 
 /** The sentences under the headline: the services without a healthy instance, then the others. */
 function sentencesOf({ catalog: { services }, cluster, troubles, past }: LedeProps, headline: string): string[] {
   if (cluster.state === "leaderless") return [t.frozen];
+  if (cluster.state === "noQuorum" || isOutOfContact()) return [t.old];
   const empty = services.filter((service) => healthyOf(service) === 0);
   const degraded = services.filter(({ health, name }) => health === "degraded" && name !== "consul");
   const failedAt = past?.spans

@@ -54,18 +54,20 @@ export function Todo({ troubles, servers }: TodoProps) {
 }
 
 function ServersItem({ cluster, details }: NonNullable<TodoProps["servers"]>) {
+  const isQuorumLost = cluster.state === "leaderless" && cluster.votersAlive < cluster.quorum;
+  const advice = isQuorumLost ? t.restoreQuorum : clusterMarks[cluster.state] === "down" ? t.checkServers : t.restoreServer;
   return (
     <li>
       <Mark health={clusterMarks[cluster.state]} spoken />
       <div class="what wide">
         <div class="who">
-          <a href={href(["cluster"])}>{cluster.state === "leaderless" ? t.restoreQuorum : t.restoreServer}</a>
+          <a href={href(["cluster"])}>{advice}</a>
         </div>
         <div class="why">{details}</div>
       </div>
       <div class="acts">
         <a class="btn tiny" href={href(["cluster"])}>
-          {cluster.state === "leaderless" ? t.recover : t.showServers}
+          {isQuorumLost ? t.recover : t.showServers}
         </a>
       </div>
     </li>
