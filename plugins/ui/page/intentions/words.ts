@@ -152,8 +152,8 @@ export const t = words(
     createShort: "新建意图",
     sides: { destination: "下游", source: "上游" },
     noNeighbour: {
-      destination: (name) => `没有代理将 ${name} 设为上游。`,
-      source: (name) => `${name} 的代理没有上游。`,
+      destination: (name) => `没有 Sidecar 代理将 ${name} 设为上游。`,
+      source: (name) => `${name} 的 Sidecar 代理没有上游。`,
     },
     healthy: (n, all) => `${figure(n)} / ${figure(all)} 个实例健康`,
     unregistered: "未注册，或您的令牌无权查看",
