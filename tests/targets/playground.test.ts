@@ -132,10 +132,11 @@ async function partitionAndHeal(page: Page): Promise<void> {
 
 async function restoreSnapshot(page: Page): Promise<void> {
   await click(page, "Next");
+  assert.match(await lesson(page, "kv put"), /^Success/);
   assert.match(await lesson(page, "snapshot save"), /^Saved and verified/);
   assert.match(await lesson(page, "kv delete"), /^Success/);
   assert.match(await lesson(page, "snapshot restore"), /^Restored/);
-  assert.equal(await answer(page, "consul kv get greeting"), "new");
+  assert.equal(await answer(page, "consul kv get limit"), "100");
   await click(page, "Finish");
 }
 

@@ -78,7 +78,12 @@ export const lessons: readonly Lesson[] = [
   {
     title: "Back up and restore",
     text: "A snapshot holds the whole state. Lose a key and bring it back. The consul commands of this tour work the same on a real cluster.",
-    commands: ["consul snapshot save backup.snap", "consul kv delete greeting", "consul snapshot restore backup.snap"],
+    commands: [
+      "consul kv put limit 100",
+      "consul snapshot save backup.snap",
+      "consul kv delete limit",
+      "consul snapshot restore backup.snap",
+    ],
     page: "kv",
   },
 ];
