@@ -329,6 +329,23 @@ describe("the service mesh in the web UI", needsChromium, () => {
     await open("services/db/topology", act, { token });
   });
 
+  it("refuses a write that would round a number, or drop the metadata of an entry", async () => {
+    const entry = { Kind: "service-intentions", Name: "ledger", Meta: { team: "a" }, Sources: [{ Name: "web", Action: "deny" }] };
+    await api.put("/v1/config", entry);
+    await open("intentions/web/ledger", async (page) => {
+      await confirmDeletion(page, "The default policy takes its place");
+      await sees(page, "Nothing was deleted.");
+      await press(page, "Escape");
+      await link(page, "Config").click();
+      await button(page, "New config entry").click();
+      await type(page, '{ "Kind": "proxy-defaults", "Name": "global", "Config": { "id": 9007199254740993 } }');
+      await button(page, "Save").click();
+      await sees(page, "as large as that in Config.id");
+    });
+    assert.deepEqual((await api.get("/v1/config/service-intentions/ledger")).Meta, entry.Meta);
+    await api.ask("DELETE", "/v1/config/service-intentions/ledger");
+  });
+
   it("forgets drafts at a sign-out", async () => {
     await api.put("/v1/kv/password", "hunter2");
     await open("config/entries/service-defaults/api", async (page) => {

@@ -30,6 +30,13 @@ export function textOf(record: Fields): string {
   return JSON.stringify(Object.fromEntries(Object.entries(record).filter(([name]) => !unshown.includes(name))), null, 2);
 }
 
+/** The paths of the integers that JavaScript may have rounded, such as "Config.limit". */
+export function inexactIntegers(value: unknown, path = ""): string[] {
+  if (typeof value === "number") return Math.abs(value) > Number.MAX_SAFE_INTEGER ? [path] : [];
+  if (typeof value !== "object" || value === null) return [];
+  return Object.entries(value).flatMap(([name, inner]) => inexactIntegers(inner, path ? `${path}.${name}` : name));
+}
+
 /** The agent reads the names of fields in any case. */
 export const fieldOf = (fields: Fields, name: string): unknown =>
   Object.entries(fields).find(([key]) => key.toLowerCase() === name.toLowerCase())?.[1];

@@ -7,11 +7,12 @@ import { useCommands } from "../base/commands.ts";
 import { useKeys } from "../base/keyboard.ts";
 import { datacenter } from "../base/router.ts";
 import { onSignOut, settings } from "../base/settings.ts";
+import { visible } from "../base/words.ts";
 import { Comparison, Source, SourceInput } from "../kv/source.tsx";
 import { useMistake, Validity } from "../kv/value/validity.tsx";
 import { Details, explain } from "../parts/notices.tsx";
 import { attempt, Button, CommandButton, confirm, copyText, Mark } from "../parts/parts.ts";
-import type { Fields } from "./documents.ts";
+import { type Fields, inexactIntegers } from "./documents.ts";
 import { t } from "./words.ts";
 
 interface Draft {
@@ -87,6 +88,8 @@ function parse(text: string): Fields {
     throw new Error(t.notJson);
   }
   if (typeof fields !== "object" || fields === null || Array.isArray(fields)) throw new Error(t.notObject);
+  const [inexact] = inexactIntegers(fields);
+  if (inexact !== undefined) throw new Error(t.inexact(visible(inexact)));
   return fields as Fields;
 }
 

@@ -49,6 +49,8 @@ export const t = words(
     discard: "Discard",
     notJson: "Nothing was sent, because the text is not valid JSON. The line below the text says where.",
     notObject: "Nothing was sent, because the text must be one JSON object: { … }.",
+    inexact: (path: string) =>
+      `Nothing was sent, because a browser rounds numbers as large as that in ${path}. Use the command line.`,
     needsIdentity: 'A config entry needs the fields "Kind" and "Name", each with a text.',
     fixedIdentity: '"Kind" and "Name" identify the entry, and cannot change. Create a new entry instead.',
     exists: (kind: string, name: string) =>
@@ -133,6 +135,7 @@ export const t = words(
     discard: "放弃",
     notJson: "文本不是有效的 JSON，未发送请求。出错位置见文本下方。",
     notObject: "文本须为一个 JSON 对象 { … }，未发送请求。",
+    inexact: (path) => `浏览器会舍入 ${path} 中如此大的数字，未发送请求。请使用命令行。`,
     needsIdentity: '配置条目需要 "Kind" 和 "Name" 字段，且均为字符串。',
     fixedIdentity: '"Kind" 和 "Name" 用于标识条目，不能修改。请改为新建条目。',
     exists: (kind, name) => `已存在名为 ${name} 的 ${kind}，未覆盖。请编辑该条目，或使用其他名称。`,

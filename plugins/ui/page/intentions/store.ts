@@ -50,6 +50,8 @@ interface Source extends Pick<Intention, "Action" | "Permissions" | "Description
 
 interface Entry {
   readonly Sources: readonly Source[];
+  readonly JWT?: object;
+  readonly Meta?: object | null;
   readonly ModifyIndex: number;
 }
 
@@ -65,6 +67,7 @@ async function readEntry(Name: string): Promise<Entry> {
 
 /** The API has no entry without sources. */
 async function writeSources(name: string, entry: Entry, Sources: readonly Source[]): Promise<void> {
+  if (Sources.length === 0 && Object.keys({ ...entry.JWT, ...entry.Meta }).length > 0) throw new Error(t.lastOfEntry);
   const query = { ...inPrimary(), cas: entry.ModifyIndex };
   const done = await (Sources.length === 0
     ? call("DELETE", entryPath(kind, name), { query })

@@ -46,6 +46,8 @@ export const t = words(
     deleted: (title: string) => `Deleted ${title}`,
     thenBy: (title: string, action: string) => `The intention ${title} takes its place: ${action}.`,
     thenDefault: (action?: string | null) => `The default policy takes its place${action ? `: ${action}` : ""}.`,
+    lastOfEntry:
+      "Nothing was deleted. This is the last intention of a config entry that also has JWT or Meta, which would go with it. Delete that entry on the page Config.",
     permissionsLost: "Its L7 permissions are deleted with it.",
     final: "This cannot be undone.",
     mayIt: "May one service call another?",
@@ -133,6 +135,7 @@ export const t = words(
     deleted: (title) => `已删除 ${title}`,
     thenBy: (title, action) => `之后由意图 ${title} 决定：${action}。`,
     thenDefault: (action) => `之后由默认策略决定${action ? `：${action}` : ""}。`,
+    lastOfEntry: "未删除任何内容。这是配置条目中的最后一个意图，该条目的 JWT 或 Meta 会随之丢失。请在配置页面删除该条目。",
     permissionsLost: "其 L7 权限将一并删除。",
     final: "此操作无法撤销。",
     mayIt: "一个服务能否调用另一个服务？",
