@@ -2,7 +2,7 @@
 import type { Settings } from "../../core/config/schema/decode.ts";
 import type { ConfigSources } from "../../core/config/load.ts";
 import { mergeSettings } from "../../core/config/schema/merge.ts";
-import type { AnyPlugin } from "../../core/plugin/host.ts";
+import { type AnyPlugin, sectionKeys } from "../../core/plugin/host.ts";
 import type { ConfigDefaultsContext } from "../../core/plugin/plugin.ts";
 import { requirePlugin } from "./required-plugins.ts";
 
@@ -28,5 +28,5 @@ export function withPluginDefaults(sources: ConfigSources, options: PluginDefaul
   let defaults: Promise<Settings> | undefined;
   // Every other source overrides `lists`.
   const lists = joinCode ? new Map(sources.lists).set("join_code", joinCode) : sources.lists;
-  return { ...sources, lists, defaultsFor: (settings) => (defaults ??= ask(settings)) };
+  return { ...sources, lists, sections: sectionKeys(plugins), defaultsFor: (settings) => (defaults ??= ask(settings)) };
 }

@@ -288,9 +288,6 @@ async function configure(
       ...emptySources,
       inMemory: options.dataDir === undefined,
       freePorts: listen !== "configured",
-      sections: (options.plugins ?? [])
-        .map(asPlugin)
-        .flatMap(({ name, config }) => (config === undefined ? [] : [config.key ?? name])),
       fragmentsName: "the config of createAgent",
       fragments: [defaults(options, listen), settings, options.config ?? {}].map((fragment) =>
         exactJson(fragment, configRefusal),

@@ -42,6 +42,7 @@ function runCommand(runtime: FullRuntime): Promise<number> {
     crypto: runtime.crypto,
     compression: runtime.compression,
     processes: runtime.processes,
+    builtInPlugins: async () => (await import("./presets.ts")).full,
     checkPlugins: async (entries) => void (await (await import("./command-plugins.ts")).checkPlugins(entries, runtime)),
     discovery: async (plugins) => (await import("./discover.ts")).cliDiscovery(runtime, plugins),
     runAgent: async ({ flags }) => {

@@ -10,6 +10,7 @@ import { grpcPlugin } from "../../plugins/grpc/plugin.ts";
 import { httpPlugin } from "../../plugins/http/plugin.ts";
 import { summariesPlugin } from "../../plugins/http/routes/summary-methods.ts";
 import { openapiPlugin } from "../../plugins/openapi/plugin.ts";
+import { snapshotSchedulePlugin } from "../../plugins/snapshot-schedule/plugin.ts";
 import { telemetryPlugin } from "../../plugins/telemetry/plugin.ts";
 import { uiPlugin } from "../../plugins/ui/plugin.ts";
 import { watchesPlugin } from "../../plugins/watches/plugin.ts";
@@ -30,6 +31,7 @@ export const full: readonly AnyPlugin[] = [
   uiPlugin,
   watchesPlugin,
   execPlugin,
+  snapshotSchedulePlugin,
   autoJoinPlugin,
 ];
 

@@ -63,6 +63,10 @@ export { serverOf } from "./members/servers.ts";
 export { keepFront } from "./checks/output.ts";
 export * from "./leader/replication.ts";
 
+// Snapshots: verifying a file.
+export { archiveBytesMax } from "../archive/format.ts";
+export { archiveIn, verifyArchive } from "../archive/verify.ts";
+
 // ACLs: checking the permissions of a caller.
 export { denial, unknownToken } from "../acl/denial.ts";
 export { denialsPerTokenMax } from "../acl/denials.ts";

@@ -124,6 +124,11 @@ export class PluginHost {
   }
 }
 
+/** The top-level keys of the configuration that belong to these plugins. */
+export function sectionKeys(plugins: readonly AnyPlugin[]): readonly string[] {
+  return plugins.flatMap(({ name, config }) => (config === undefined ? [] : [config.key ?? name]));
+}
+
 /** Throws `config-invalid` if the runtime lacks a port that the plugin needs. */
 export function requireCapabilities(plugin: AnyPlugin, runtime: Runtime): void {
   const missing = (plugin.needs ?? []).filter((capability: Capability) => runtime[capability] === undefined);

@@ -8,6 +8,7 @@
 
 // Plugins, their extension points and hooks.
 export {
+  awsCredentialSources,
   type ExtensionPoint,
   type Lifecycle,
   metricSinks,

@@ -12,6 +12,7 @@
  */
 import type { Capability, Runtime } from "../ports/mod.ts";
 import type { Logger, MetricTap } from "../ports/telemetry.ts";
+import type { Cancel } from "../types/cancel.ts";
 import type { Millis } from "../types/ids.ts";
 import type { AgentApi } from "../api/agent.ts";
 import type { OpenSource } from "../api/discovery.ts";
@@ -123,3 +124,14 @@ export const repairApi: ExtensionPoint<RepairApi> = { name: "repair-api" };
 
 /** DNS asks the first extension about the names of prepared queries. */
 export const queryExecutors: ExtensionPoint<QueryExecutor> = { name: "query-executors" };
+
+/**
+ * The first extension finds this machine's credentials for AWS, where AWS's SDK looks for them. It
+ * rejects with advice if there are none. The plugin "auto-join" adds one.
+ */
+export const awsCredentialSources: ExtensionPoint<
+  (
+    region: string,
+    cancel: Cancel,
+  ) => Promise<{ readonly accessKeyId: string; readonly secretAccessKey: string; readonly sessionToken?: string }>
+> = { name: "aws-credential-sources" };

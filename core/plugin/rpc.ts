@@ -1,5 +1,6 @@
 /** A plugin's calls to other agents, and its view of the server or client in which it runs. */
 import type { AclApi } from "../api/acl.ts";
+import type { SnapshotApi } from "../api/archive.ts";
 import type { Member } from "../api/cluster.ts";
 import type { Consistency, ReadOptions, StoreApi } from "../api/store.ts";
 import type { Catalog } from "../catalog/catalog.ts";
@@ -51,6 +52,8 @@ export interface ServerContext {
     /** Appends to the log. Unlike `store.write`, it rejects unless this server is the leader. */
     write(command: Command): Promise<CommandResult>;
   };
+  /** Like `agent.snapshots`, but without a token. Undefined in a runtime without compression. */
+  readonly snapshots: SnapshotApi | undefined;
   /** The small files in this server's data directory. The agent keeps its own there, too. */
   readonly files: FileStore;
   /** The CAs whose certificates the server port accepts. */

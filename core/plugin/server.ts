@@ -5,6 +5,7 @@ import type { RpcNeeds } from "../endpoints/dispatch/needs.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import type { RpcHandler } from "../rpc/server.ts";
 import type { Bytes } from "../types/bytes.ts";
+import type { Cancel } from "../types/cancel.ts";
 import type { Millis } from "../types/ids.ts";
 import type { ExtensionPoint } from "./plugin.ts";
 
@@ -103,4 +104,35 @@ export const dialPrerequisites: ExtensionPoint<(timeout: Millis) => Promise<void
  */
 export const memberCallHandlers: ExtensionPoint<(request: Bytes, callerAddress: string) => Promise<Bytes>> = {
   name: "server.member-calls",
+};
+
+/**
+ * A place for scheduled snapshots. Names have no slashes. A rejection's message is logged and shown
+ * to operators, so it must have no secret. `cancel` is aborted when the server stops leading,
+ * and after 30 minutes. `abortWith` passes that on to an AbortController.
+ */
+export interface SnapshotTarget {
+  /** The names that begin with `prefix`, in any order. */
+  list(prefix: string, cancel: Cancel): Promise<readonly string[]>;
+  /** Creates or replaces a file, wholly or not at all. Resolves when it is durable. */
+  write(name: string, content: Bytes, cancel: Cancel): Promise<void>;
+  /** Returns what is stored, and not a copy from a cache: the schedule verifies this. */
+  read(name: string, cancel: Cancel): Promise<Bytes>;
+  remove(name: string, cancel: Cancel): Promise<void>;
+}
+
+export interface SnapshotTargetProvider {
+  /** In lower case. The provider serves a `snapshot_schedule.path` that begins with `SCHEME://`. */
+  readonly scheme: string;
+  /** Called at the start and before each snapshot. Does no I/O, and throws if `path` is wrong. */
+  open(path: string): SnapshotTarget;
+}
+
+/** Adds a target for scheduled snapshots. It replaces a built-in one with the same scheme. */
+export const snapshotTargets: ExtensionPoint<SnapshotTargetProvider> = {
+  name: "server.snapshot-targets",
+  check({ scheme, open }) {
+    if (typeof scheme !== "string" || !/^[a-z][a-z0-9+.-]*$/.test(scheme) || typeof open !== "function")
+      throw new Error(`A snapshot target needs a scheme such as "sftp" and a function open: ${scheme}`);
+  },
 };

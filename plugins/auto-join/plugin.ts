@@ -19,7 +19,7 @@
  * Entries come from local configuration only. Over the API, `provider=exec` would let any caller
  * run programs.
  */
-import { addressSources, type Plugin } from "../../core/plugin/plugin.ts";
+import { addressSources, awsCredentialSources, type Plugin } from "../../core/plugin/plugin.ts";
 import { discoveryProviders } from "./extension.ts";
 import { openSource } from "./source.ts";
 
@@ -27,5 +27,8 @@ export const autoJoinPlugin: Plugin = {
   name: "auto-join",
   setup({ agent, runtime, logger, extend, extensions }) {
     extend(addressSources, (entry, pool) => openSource(entry, extensions(discoveryProviders), { runtime, logger, pool, agent }));
+    extend(awsCredentialSources, async (region, signal) =>
+      (await import("./cloud/aws-credentials.ts")).awsCredentials({ runtime, signal, region }, {}),
+    );
   },
 };

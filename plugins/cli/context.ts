@@ -13,6 +13,7 @@ import type { Random } from "../../core/ports/random.ts";
 import type { Storage } from "../../core/ports/storage.ts";
 import type { Streams, Tls } from "../../core/ports/streams.ts";
 import type { Logger, LogLevel } from "../../core/ports/telemetry.ts";
+import type { AnyPlugin } from "../../core/plugin/host.ts";
 import type { DiscoveryProvider } from "../auto-join/extension.ts";
 import type { FlagOccurrence } from "./flags.ts";
 import type { Compression } from "../../core/ports/mod.ts";
@@ -46,6 +47,8 @@ export interface CliContext {
   readonly runAgent: (invocation: AgentInvocation) => Promise<number>;
   /** Loads the providers for `consul discover` and `consul join`. */
   readonly discovery?: (plugins: readonly PluginEntry[]) => Promise<CliDiscovery>;
+  /** The plugins of `consul agent`. Some have a section of the configuration. */
+  readonly builtInPlugins?: () => Promise<readonly AnyPlugin[]>;
   /** Imports plugins and lets them read their sections. Rejects with `config-invalid`. */
   readonly checkPlugins?: (plugins: readonly PluginEntry[]) => Promise<void>;
 }

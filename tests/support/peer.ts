@@ -34,6 +34,11 @@ export function findNomadOrVault(name: "nomad" | "vault"): Found {
   return findAmongPeers([`nomad-and-vault/bin/${name}`], `${name} is not there (scripts/nomad-and-vault brings it)`);
 }
 
+/** Like {@link findPeer}, for a server with the API of S3. */
+export function findMinio(): Found {
+  return findAmongPeers(["minio/bin/minio"], "MinIO is not there (scripts/minio brings it)");
+}
+
 /** Like {@link findPeer}, for the program that checks the rules of Prometheus. */
 export function findPromtool(): Found {
   return findAmongPeers(["bin/promtool"], "promtool is not there (scripts/promtool brings it)");

@@ -82,6 +82,7 @@ export class Server implements Role {
       tls: options.tls,
       members,
       datacenters,
+      snapshots: components.snapshots,
       callLeader: (call, token) => calls.atLeader(call, token),
       callServer: (id, call, timeout, token) => calls.at(id, call, timeout, token),
     };

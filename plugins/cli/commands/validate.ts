@@ -1,6 +1,7 @@
 /** `consul validate`: checks configuration files as an agent would, without starting one. */
 import { checkBootstrapEntries } from "../../../core/config/bootstrap-entries.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
+import { sectionKeys } from "../../../core/plugin/host.ts";
 import { CommandError, complain, defineCommand, orFail, say } from "../command.ts";
 import { switchFlag, textFlag } from "../flags.ts";
 
@@ -27,10 +28,13 @@ Plugins and their blocks are checked only with -load-plugins, because that runs 
     const format = flags["config-format"];
     // The missing quote at the end is in Consul's own message, too.
     if (!["", "hcl", "json"].includes(format)) throw new CommandError("-config-format must be either 'hcl' or 'json");
+    const builtIn = (await context.builtInPlugins?.()) ?? [];
+    const sections = sectionKeys(builtIn);
     const { warnings, plugins } = await orFail(
       "Config validation failed",
-      loadConfig({ ...emptySources, files: args, format, validateOnly: true }, context.host).then((config) => {
+      loadConfig({ ...emptySources, files: args, format, sections, validateOnly: true }, context.host).then((config) => {
         checkBootstrapEntries(config.bootstrapEntries);
+        for (const { name, config: own } of builtIn) own?.schema.parse(config.sections[own.key ?? name]);
         return config;
       }),
     );

@@ -22,6 +22,7 @@ const optionalPaths: Readonly<Record<string, readonly string[]>> = {
   "join-codes": ["/v1/operator/invites", "/v1/operator/invites/"],
   "prepared-queries": ["/v1/query", "/v1/query/"],
   acl: ["/v1/acl/", "/v1/internal/acl/authorize"],
+  "snapshot-schedule": ["/v1/operator/snapshot-schedule"],
   repair: ["/v1/agent/on/"],
 };
 

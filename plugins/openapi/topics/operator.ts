@@ -219,6 +219,24 @@ export const operatorTopic: Topic = {
       body: { content: { "application/octet-stream": bytes } },
       answers: done,
     },
+    "GET /v1/operator/snapshot-schedule": {
+      summary: "Read the state of scheduled snapshots",
+      description:
+        "The leader answers. `LastSuccess` is null before the first good snapshot, and `LastError` is empty after a success.",
+      acl: toRead,
+      uses: [dc],
+      answers: {
+        200: json(
+          object({
+            Enabled: boolean,
+            IntervalSeconds: integer,
+            LastSuccess: orNull(object({ Name: string, AgeSeconds: integer })),
+            LastError: string,
+          }),
+          "The schedule, and its last good snapshot.",
+        ),
+      },
+    },
     "PUT /v1/operator/invites": {
       summary: "Create a join code",
       description: "With `acl.issue_agent_tokens` the code brings a token, so the caller also needs `acl:write`.",

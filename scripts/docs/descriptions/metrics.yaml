@@ -125,6 +125,11 @@ Raft:
   raft.fsm.snapshot: The time to capture the state for a snapshot.
   raft.snapshot.persist, fsm.persist: The time to save the captured state.
 
+Scheduled snapshots:
+  snapshot_schedule.age_seconds: The age of the last good snapshot that this server knows, in seconds. It
+    is absent before the first one.
+  snapshot_schedule.failures: Attempts of the leader to save, verify or prune that have failed.
+
 The state machine:
   raft.fsm.apply: The time to apply one entry, as the mean of its batch.
   fsm.kvs: The time to apply a write of a key. `op` is `set`, `cas`, `lock`, `unlock`, `delete`,

@@ -1,3 +1,4 @@
+import { backupState, type SnapshotSchedule } from "../../rules/backup.ts";
 import type { ClusterHealth } from "../../rules/cluster.ts";
 import { useLive } from "../base/live.ts";
 import { atHome, href } from "../base/router.ts";
@@ -20,11 +21,27 @@ function useKeyCount(): number | undefined {
   return data?.Gauges.find(({ Name }) => Name.endsWith(".state.kv_entries"))?.Value;
 }
 
+/** Undefined without a schedule, and for a token that may not read it. */
+function useLastSnapshot() {
+  const { data, error } = useLive<SnapshotSchedule>("operator/snapshot-schedule", { every: 10_000 });
+  if (!data?.Enabled || error) return undefined;
+  const state = backupState(data);
+  const age = data.LastSuccess ? t.snapshotAge(durationText(1000 * data.LastSuccess.AgeSeconds)) : t.noSnapshot;
+  if (state !== "failing" && state !== "overdue") return age;
+  return (
+    <span class="state degraded" title={data.LastError}>
+      <Mark health="degraded" />
+      {age} · {t.backupStates[state]}
+    </span>
+  );
+}
+
 export function ClusterCard({ catalog, cluster, past }: { catalog: Catalog; cluster: ClusterHealth; past: Past | undefined }) {
   const { instances } = catalog;
   const { state, leader, servers, tolerance } = cluster;
   const nodes = useNodes(catalog);
   const keys = useKeyCount();
+  const lastSnapshot = useLastSnapshot();
   const election = past?.changes.findLast((change) => change.Kind === "leader");
   const reign =
     election && election.After?.Node === leader?.Node && t.lasting(durationText(now.value - Date.parse(election.Time)));
@@ -72,6 +89,7 @@ export function ClusterCard({ catalog, cluster, past }: { catalog: Catalog; clus
           ],
           [common.instances, clusterMarks[state] !== "down" && t.instancesPassing(instances.length, countOf(instances, "ok"))],
           [t.keys, keys && figure(keys)],
+          [t.lastSnapshot, lastSnapshot],
         ]}
       />
     </Card>

@@ -1,0 +1,39 @@
+/** A folder as the target: on the leader's own disk, or one that all servers have mounted. */
+import { archiveBytesMax, type SnapshotTarget } from "../../core/agent/extension.ts";
+import { AgentError, type Crypto, clientGone, type Host, uuid } from "../../core/plugin/mod.ts";
+
+/** A snapshot has the secrets of all tokens. */
+const ownerOnly = 0o600;
+/** Follows the prefix in the name of a file that is being written. */
+const unfinished = /^\d{8}T\d{6}Z\.snap\.[0-9a-f-]{36}\.tmp$/;
+
+export function folderTarget(host: Host, crypto: Crypto, folder: string): SnapshotTarget {
+  const pathOf = (name: string): string => `${folder}/${name}`;
+  const discard = (path: string): Promise<void> => host.removeFile(path).catch(() => undefined);
+  return {
+    async list(prefix) {
+      await host.makeDirectory(folder);
+      const names = (await host.readDirectory(folder)).filter((name) => name.startsWith(prefix));
+      // A leader that was killed while it wrote has left these, and they may fill the disk.
+      for (const name of names) if (unfinished.test(name.slice(prefix.length))) await discard(pathOf(name));
+      return names;
+    },
+    async write(name, content, cancel) {
+      const temporary = pathOf(`${name}.${uuid(crypto)}.tmp`);
+      try {
+        await host.createFile(temporary, content, ownerOnly);
+        if (cancel.aborted) throw clientGone();
+        await host.renameFile(temporary, pathOf(name));
+      } catch (error) {
+        await discard(temporary);
+        throw error;
+      }
+    },
+    async read(name) {
+      const found = await host.stat(pathOf(name));
+      if (found?.kind === "file" && found.size <= archiveBytesMax) return host.readFile(pathOf(name));
+      throw new AgentError("storage-failed", { message: `${pathOf(name)} is not a file of at most ${archiveBytesMax} bytes` });
+    },
+    remove: (name) => host.removeFile(pathOf(name)),
+  };
+}

@@ -1,0 +1,119 @@
+/**
+ * The last good snapshot, which each server remembers in its data directory.
+ *
+ * It is not in the KV store: a token that may write keys could stop the backups there and report
+ * them as fresh, and a restore would bring back an old record. A server learns the record only by
+ * asking other servers, so no caller can set it.
+ */
+import { Fields, type RpcMethod, readCall, type ServerContext } from "../../core/agent/extension.ts";
+import { type Clock, type EpochMillis, type Logger, type Millis, messageOf, text, utf8 } from "../../core/plugin/mod.ts";
+
+export interface Success {
+  readonly name: string;
+  /** When the state was captured. */
+  readonly at: EpochMillis;
+}
+
+const file = "snapshot-schedule.json";
+const callTimeMax: Millis = 2000;
+/** A record from further in the future comes from a wrong clock, and must not stop the backups. */
+const clockSkewMax: Millis = 60_000;
+
+const recordCall = readCall("SnapshotSchedule.LastSuccess", {}, (reply): Success | undefined => {
+  const fields = new Fields(reply);
+  return fields.text("Name") === "" ? undefined : { name: fields.text("Name"), at: fields.unsigned("At") };
+});
+const refreshCall = readCall("SnapshotSchedule.Refresh", {}, () => undefined);
+
+interface Options {
+  readonly server: ServerContext;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export class LastSuccess {
+  readonly #options: Options;
+  #known: Success | undefined;
+  #loading: Promise<void> | undefined;
+  #refreshing: Promise<void> | undefined;
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  /** They are open, because servers have no token for each other. They tell a name and a time. */
+  methods(): readonly RpcMethod[] {
+    const tell = async () => {
+      const known = await this.get();
+      return { Name: known?.name ?? "", At: known?.at ?? 0 };
+    };
+    return [
+      { name: recordCall.method, needs: "open", handle: tell },
+      { name: refreshCall.method, needs: "open", handle: () => this.#refresh().then(() => ({})) },
+    ];
+  }
+
+  /** This server's record. */
+  async get(): Promise<Success | undefined> {
+    this.#loading ??= this.#load();
+    await this.#loading;
+    return this.#known !== undefined && this.#isCredible(this.#known) ? this.#known : undefined;
+  }
+
+  /** Takes the newest record of the servers that answer. */
+  async collect(): Promise<void> {
+    for (const answer of await this.#callAll(recordCall))
+      if (answer.status === "fulfilled" && answer.value !== undefined) await this.#keep(answer.value);
+  }
+
+  /** Resolves when the servers that answer have the record, too. */
+  async publish(success: Success): Promise<void> {
+    await this.#keep(success);
+    await this.#callAll(refreshCall);
+  }
+
+  #callAll(call: typeof recordCall) {
+    const { server } = this.#options;
+    return Promise.allSettled(server.raft.servers().map(({ id }) => server.callServer(id, call, callTimeMax)));
+  }
+
+  /** Anybody may ask for this, so all who ask share one call. */
+  #refresh(): Promise<void> {
+    const { server } = this.#options;
+    if (server.raft.isLeader()) return Promise.resolve();
+    this.#refreshing ??= server
+      .callLeader(recordCall)
+      .then((success) => success && this.#keep(success))
+      .finally(() => {
+        this.#refreshing = undefined;
+      });
+    return this.#refreshing;
+  }
+
+  async #keep(success: Success): Promise<void> {
+    const { server, logger } = this.#options;
+    await this.get();
+    const known = this.#known;
+    if (!this.#isCredible(success) || (known !== undefined && this.#isCredible(known) && known.at >= success.at)) return;
+    this.#known = success;
+    await server.files
+      .put(file, utf8(JSON.stringify(success)))
+      .catch((error: unknown) => logger.log("warn", "cannot store the record of the last snapshot", { error: messageOf(error) }));
+  }
+
+  /** A lost record costs at most one snapshot too many. */
+  async #load(): Promise<void> {
+    const { server, logger } = this.#options;
+    try {
+      const stored = await server.files.get(file);
+      const { name, at } = JSON.parse(stored === undefined ? "{}" : text(stored)) as Partial<Success>;
+      if (typeof name === "string" && typeof at === "number") this.#known = { name, at };
+    } catch (error) {
+      logger.log("warn", "cannot read the record of the last snapshot", { file, error: messageOf(error) });
+    }
+  }
+
+  #isCredible({ at }: Success): boolean {
+    return at <= this.#options.clock.wall() + clockSkewMax;
+  }
+}

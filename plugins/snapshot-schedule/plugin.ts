@@ -1,0 +1,98 @@
+/**
+ * Scheduled snapshots. docs/guides/snapshot-schedule.md has the user's side.
+ *
+ *   settings.ts        the block `snapshot_schedule`
+ *   schedule.ts        the leader saves, verifies and prunes
+ *   last-success.ts    the servers remember the last good snapshot
+ *   folder.ts, s3.ts   the built-in targets
+ */
+import {
+  admit,
+  Fields,
+  leaderRoutines,
+  permissionsTo,
+  readCall,
+  rpcMethods,
+  type ServerContext,
+  type SnapshotTarget,
+  snapshotTargets,
+} from "../../core/agent/extension.ts";
+import { AgentError, type Lifecycle, type Plugin, type PluginContext } from "../../core/plugin/mod.ts";
+import { httpRoutes, isPretty, jsonReply, writeOptions } from "../http/extension.ts";
+import { folderTarget } from "./folder.ts";
+import { LastSuccess } from "./last-success.ts";
+import { Schedule } from "./schedule.ts";
+import { parseSettings, type Settings } from "./settings.ts";
+
+type Context = PluginContext<Settings | undefined>;
+
+const off = { Enabled: false, IntervalSeconds: 0, LastSuccess: null, LastError: "" };
+
+const statusCall = readCall("SnapshotSchedule.Status", {}, (reply) => new Fields(reply).text("JSON"));
+/** Is never forwarded, so two servers that take each other for the leader cause no loop. */
+const leaderStatusCall = { ...statusCall, method: "SnapshotSchedule.LeaderStatus" };
+
+export const snapshotSchedulePlugin: Plugin<Settings | undefined> = {
+  name: "snapshot-schedule",
+  config: { key: "snapshot_schedule", schema: { parse: parseSettings } },
+  setup(context) {
+    const { agent, rpc, server, extend } = context;
+    extend(httpRoutes, {
+      path: "/v1/operator/snapshot-schedule",
+      methods: ["GET"],
+      needs: "inside",
+      async handle(request) {
+        const options = await admit(agent, writeOptions(request, agent), permissionsTo.inspect);
+        return jsonReply(await rpc.call(statusCall, options), isPretty(request, agent));
+      },
+    });
+    return server && setUpServer(context, server);
+  },
+};
+
+function setUpServer(context: Context, server: ServerContext): Lifecycle {
+  const { config: settings, agent, runtime, logger, extend } = context;
+  const last = new LastSuccess({ server, clock: runtime.clock, logger });
+  for (const method of last.methods()) extend(rpcMethods, method);
+  const { datacenter } = agent.config;
+  const schedule =
+    settings && new Schedule({ settings, server, runtime, logger, datacenter, last, open: () => openTarget(context, settings) });
+
+  const needs = () => permissionsTo.inspect;
+  const status = async (): Promise<string> => {
+    if (!server.raft.isLeader()) throw new AgentError("no-leader", { message: "No cluster leader" });
+    return JSON.stringify((await schedule?.status()) ?? off);
+  };
+  extend(rpcMethods, { name: leaderStatusCall.method, needs, handle: async () => ({ JSON: await status() }) });
+  extend(rpcMethods, {
+    name: statusCall.method,
+    needs,
+    async handle(args) {
+      await server.store.fresh("default"); // waits during an election
+      return { JSON: await (server.raft.isLeader() ? status() : server.callLeader(leaderStatusCall, args.text("Token"))) };
+    },
+  });
+  if (settings === undefined || schedule === undefined) return {};
+
+  extend(leaderRoutines, { start: () => schedule.lead(), stop: () => schedule.follow() });
+  return {
+    async start() {
+      // A wrong path must stop the start, and not show only when this server is elected.
+      await openTarget(context, settings);
+      schedule.start();
+    },
+    stop: async () => schedule.stop(),
+  };
+}
+
+async function openTarget(context: Context, settings: Settings): Promise<SnapshotTarget> {
+  const { runtime, extensions } = context;
+  const { path, scheme } = settings;
+  const provider = extensions(snapshotTargets).findLast((each) => each.scheme === scheme);
+  if (provider !== undefined) return provider.open(path);
+  if (scheme === undefined && runtime.host !== undefined) return folderTarget(runtime.host, runtime.crypto, path);
+  if (scheme === "s3") return (await import("./s3.ts")).s3Target(context, settings);
+  throw new AgentError("config-invalid", {
+    message: `snapshot_schedule.path: this agent has no target for ${scheme === undefined ? "folders" : `${scheme}://`}. Load a plugin that adds one, or use another path`,
+  });
+}

@@ -1,0 +1,125 @@
+/** A bucket of Amazon S3, or of a server with its API, as the target. */
+import { AwsV4Signer } from "aws4fetch";
+import { SaxesParser } from "saxes";
+import { archiveBytesMax, type SnapshotTarget } from "../../core/agent/extension.ts";
+import {
+  AgentError,
+  awsCredentialSources,
+  type Bytes,
+  type Cancel,
+  type Millis,
+  type PluginContext,
+  text,
+} from "../../core/plugin/mod.ts";
+import { refuse, type Settings } from "./settings.ts";
+
+type Context = Pick<PluginContext<unknown>, "runtime" | "extensions">;
+
+const requestTimeMax: Millis = 30_000;
+const transferTimeMax: Millis = 10 * 60_000;
+/** A page has 1,000 keys. */
+const pageBytesMax = 2 * 1024 * 1024;
+const pagesMax = 1000;
+const errorBytesMax = 4096;
+
+interface S3Request {
+  readonly method: "GET" | "PUT" | "DELETE";
+  readonly url: string;
+  readonly body?: Bytes;
+  readonly timeout?: Millis;
+  readonly responseBytesMax?: number;
+}
+
+export function s3Target(context: Context, { path, s3 }: Settings): SnapshotTarget {
+  const env = context.runtime.host?.env ?? {};
+  const region = s3.region ?? (env["AWS_REGION"] || env["AWS_DEFAULT_REGION"] || (s3.endpoint === undefined ? "" : "us-east-1"));
+  // The region becomes part of the name of the host that gets the snapshot.
+  if (!/^[a-z0-9-]{1,63}$/.test(region)) refuse(".s3.region", 'or AWS_REGION must be a region such as "us-east-1"');
+  const [bucket = "", ...folders] = path.slice("s3://".length).split("/").filter(Boolean);
+  const base = bucketUrl({ bucket, region, endpoint: s3.endpoint });
+  const keyOf = (name: string): string => [...folders, name].join("/");
+  const urlOf = (name: string): string => [base, ...[...folders, name].map(encodeURIComponent)].join("/");
+  const call = (request: S3Request, cancel: Cancel) => send(context, { ...s3, region }, request, cancel);
+  return {
+    async list(prefix, cancel) {
+      const names: string[] = [];
+      const first = `${base}/?list-type=2&delimiter=%2F&prefix=${encodeURIComponent(keyOf(prefix))}`;
+      for (let count = 0, url = first; count < pagesMax; count++) {
+        const { keys, next } = parsePage(await call({ method: "GET", url }, cancel));
+        for (const key of keys) if (key.startsWith(keyOf(prefix))) names.push(key.slice(keyOf("").length));
+        if (next === undefined) return names;
+        url = `${first}&continuation-token=${encodeURIComponent(next)}`;
+      }
+      throw new AgentError("too-large", { message: `the list of ${path} has more than ${pagesMax} pages` });
+    },
+    write: async (name, body, cancel) =>
+      void (await call({ method: "PUT", url: urlOf(name), body, timeout: transferTimeMax }, cancel)),
+    read: (name, cancel) =>
+      call({ method: "GET", url: urlOf(name), timeout: transferTimeMax, responseBytesMax: archiveBytesMax }, cancel),
+    remove: async (name, cancel) => void (await call({ method: "DELETE", url: urlOf(name) }, cancel)),
+  };
+}
+
+function bucketUrl({ bucket, region, endpoint }: { bucket: string; region: string; endpoint: string | undefined }): string {
+  if (endpoint !== undefined) return `${new URL(endpoint).origin}/${bucket}`;
+  const host = `s3.${region}.amazonaws.com${region.startsWith("cn-") ? ".cn" : ""}`;
+  // Amazon's certificate does not cover a bucket with a dot in its name.
+  return bucket.includes(".") ? `https://${host}/${bucket}` : `https://${bucket}.${host}`;
+}
+
+/** Follows no redirect, which would take the snapshot to another host. */
+async function send(context: Context, s3: Settings["s3"] & { region: string }, request: S3Request, cancel: Cancel) {
+  const { httpClient, clock } = context.runtime;
+  if (httpClient === undefined) refuse(".path", "needs an HTTP client, which this runtime does not have");
+  const { method, url } = request;
+  const credentials = await credentialsOf(context, s3, cancel);
+  const datetime = new Date(clock.wall()).toISOString().replace(/[-:]|\.\d+/g, "");
+  const signed = await new AwsV4Signer({ method, url, ...credentials, service: "s3", region: s3.region, datetime }).sign();
+  const headers = Object.fromEntries(signed.headers);
+  const answer = await httpClient.request({
+    timeout: requestTimeMax,
+    responseBytesMax: pageBytesMax,
+    ...request,
+    headers,
+    cancel,
+  });
+  if (answer.status >= 200 && answer.status <= 299 && !answer.truncated) return answer.body;
+  // The rest of an error can repeat the request, with its session token.
+  const code = /<Code>(\w{1,64})<\/Code>/.exec(text(answer.body.subarray(0, errorBytesMax)))?.[1] ?? "";
+  const outcome = answer.truncated ? "the answer is too long" : `status ${answer.status} ${code}`.trim();
+  throw new AgentError("storage-failed", { message: `${method} ${url.split("?")[0]}: ${outcome}` });
+}
+
+/** They are never kept, so they never expire. */
+async function credentialsOf({ extensions }: Context, s3: Settings["s3"] & { region: string }, cancel: Cancel) {
+  const { access_key_id: accessKeyId, secret_access_key: secretAccessKey, session_token: sessionToken } = s3;
+  if (accessKeyId !== undefined && secretAccessKey !== undefined)
+    return { accessKeyId, secretAccessKey, ...(sessionToken !== undefined && { sessionToken }) };
+  const [find] = extensions(awsCredentialSources);
+  return find?.(s3.region, cancel) ?? refuse(".s3", 'needs access_key_id and secret_access_key without the plugin "auto-join"');
+}
+
+function parsePage(xml: Bytes): { keys: readonly string[]; next: string | undefined } {
+  const parser = new SaxesParser();
+  const keys: string[] = [];
+  let [content, root] = ["", ""];
+  let next: string | undefined;
+  parser.on("opentag", ({ name }) => {
+    root ||= name;
+    content = "";
+  });
+  parser.on("text", (piece) => {
+    content += piece;
+  });
+  parser.on("closetag", ({ name }) => {
+    if (name === "Key") keys.push(content);
+    if (name === "NextContinuationToken" && content !== "") next = content;
+  });
+  try {
+    parser.write(text(xml)).close();
+  } catch {
+    root = "";
+  }
+  if (root === "ListBucketResult") return { keys, next };
+  throw new AgentError("storage-failed", { message: "the answer is no list of a bucket. Check snapshot_schedule.s3.endpoint" });
+}

@@ -1,0 +1,137 @@
+/** Scheduled snapshots while leaders change and targets fail. The target is that of a plugin. */
+import { type SnapshotTarget, snapshotTargets } from "../../core/agent/extension.ts";
+import type { Bytes, Plugin } from "../../core/plugin/mod.ts";
+import type { SnapshotSchedule } from "../../plugins/ui/rules/backup.ts";
+import { createAgent, createCluster } from "../support/embedded.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { insist } from "../support/wait-limit.ts";
+
+/** No test crosses the end of this interval, which began in 1970. */
+const century = { interval: "876000h", retain: 1, path: "memory://" };
+const first = "consul-dc1-19700101T000000Z.snap";
+
+class Targets {
+  readonly writes: string[] = [];
+  readonly removals: string[] = [];
+  readonly disks = new Map<string, Map<string, Bytes>>();
+  /** Returns what the target stores. */
+  onWrite: (content: Bytes) => Bytes = (content) => content;
+  afterWrite: () => Promise<void> = async () => {};
+  readonly plugin: Plugin;
+
+  constructor(kind: "shared" | "separate") {
+    this.plugin = {
+      name: "memory",
+      setup: ({ agent, extend }) => {
+        const { nodeName } = agent.config;
+        extend(snapshotTargets, {
+          scheme: "memory",
+          open: () => this.#open(nodeName, this.disk(kind === "shared" ? "" : nodeName)),
+        });
+      },
+    };
+  }
+
+  disk(name = ""): Map<string, Bytes> {
+    const files = this.disks.get(name) ?? new Map<string, Bytes>();
+    this.disks.set(name, files);
+    return files;
+  }
+
+  #open(server: string, files: Map<string, Bytes>): SnapshotTarget {
+    return {
+      list: async (prefix) => [...files.keys()].filter((name) => name.startsWith(prefix)),
+      read: async (name) => files.get(name) as Bytes,
+      write: async (name, content) => {
+        files.set(name, this.onWrite(content));
+        this.writes.push(server);
+        await this.afterWrite();
+      },
+      remove: async (name) => {
+        this.removals.push(server);
+        files.delete(name);
+      },
+    };
+  }
+}
+
+async function statusAt(agent: { fetch(path: string): Promise<Response> }, holds: (status: SnapshotSchedule) => boolean) {
+  const ask = async () => {
+    const answer = await agent.fetch("/v1/operator/snapshot-schedule");
+    return answer.ok ? ((await answer.json()) as SnapshotSchedule) : await answer.text();
+  };
+  return (await insist(ask, (status) => typeof status !== "string" && holds(status))) as SnapshotSchedule;
+}
+
+function deferred() {
+  let resolve = (): void => {};
+  const promise = new Promise<void>((done) => {
+    resolve = done;
+  });
+  return { promise, resolve };
+}
+
+const isGood = ({ LastSuccess, LastError }: SnapshotSchedule): boolean => LastSuccess !== null && LastError === "";
+
+describe("a schedule of snapshots", () => {
+  it("saves once in an interval on separate disks, through a failover, a restore and a restart of all", async () => {
+    const targets = new Targets("separate");
+    await using cluster = await createCluster({ clients: 1, plugins: [targets.plugin], config: { snapshot_schedule: century } });
+    const [client] = cluster.clients;
+    assert.ok(client);
+    for (const member of [client, ...cluster.servers]) assert.equal((await statusAt(member, isGood)).LastSuccess?.Name, first);
+    const old = await cluster.leader();
+    await old.kill();
+    const next = await cluster.leader();
+    await statusAt(next, isGood);
+
+    const body = targets.disk(targets.writes[0]).get(first) as Uint8Array<ArrayBuffer>;
+    assert.equal((await next.fetch("/v1/snapshot", { method: "PUT", body })).status, 200);
+    await statusAt(next, isGood);
+
+    await Promise.all(cluster.servers.map((server) => server.kill()));
+    await Promise.all(cluster.servers.filter((server) => server !== old).map((server) => server.restart()));
+    await statusAt(await cluster.leader(), isGood);
+    assert.equal(targets.writes.length, 1);
+  });
+
+  it("takes over the file of a leader that was deposed while it saved", async () => {
+    const targets = new Targets("shared");
+    const [written, released] = [deferred(), deferred()];
+    targets.disk().set("consul-dc1-19600101T000000Z.snap", new Uint8Array());
+    targets.afterWrite = () => {
+      written.resolve();
+      return released.promise;
+    };
+    await using cluster = await createCluster({ plugins: [targets.plugin], config: { snapshot_schedule: century } });
+    await written.promise;
+    const old = await cluster.leader();
+    old.partition();
+    released.resolve();
+    const next = await cluster.leader();
+    await statusAt(next, isGood);
+    await cluster.heal();
+    await statusAt(old, isGood);
+    assert.deepEqual([targets.writes, targets.removals, [...targets.disk().keys()]], [[old.name], [next.name], [first]]);
+  });
+
+  it("keeps the last good snapshot while the target damages files or is full, and recovers", async () => {
+    const targets = new Targets("shared");
+    const snapshot_schedule = { ...century, interval: "1s" };
+    await using agent = await createAgent({ plugins: [targets.plugin], config: { snapshot_schedule } });
+    await statusAt(agent, isGood);
+    targets.onWrite = (content) => content.subarray(0, -20);
+    const { LastSuccess } = await statusAt(agent, ({ LastError }) => LastError.includes("the target has damaged"));
+    targets.onWrite = () => assert.fail("no space left");
+    await statusAt(agent, ({ LastError }) => LastError.includes("no space left"));
+    assert.deepEqual([...targets.disk().keys()], [LastSuccess?.Name]);
+    targets.onWrite = (content) => content;
+    assert.notEqual((await statusAt(agent, isGood)).LastSuccess?.Name, LastSuccess?.Name);
+  });
+
+  it("is off without the block, and stops the start if no plugin serves its path", async () => {
+    await using agent = await createAgent();
+    assert.deepEqual(await statusAt(agent, () => true), { Enabled: false, IntervalSeconds: 0, LastSuccess: null, LastError: "" });
+    await assert.rejects(createAgent({ config: { snapshot_schedule: century } }), /no target for memory:\/\//);
+  });
+});

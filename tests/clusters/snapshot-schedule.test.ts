@@ -1,0 +1,162 @@
+/** `consul agent` with `snapshot_schedule`: a folder, and a real server with the API of S3. */
+import { spawn } from "node:child_process";
+import { existsSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after } from "node:test";
+import { AwsClient } from "aws4fetch";
+import type { SnapshotSchedule } from "../../plugins/ui/rules/backup.ts";
+import { freePorts } from "../support/free-ports.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { findMinio } from "../support/peer.ts";
+import { ownPortRange } from "../support/port-range.ts";
+import { RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
+import { until } from "../support/until.ts";
+import { insist } from "../support/wait-limit.ts";
+
+const network = `${(await ownPortRange()).network}.32`;
+const path = "/v1/operator/snapshot-schedule";
+const started: RunningAgent[] = [];
+after(() => Promise.all(started.map((agent) => agent.stop())));
+
+async function start(options: Parameters<typeof RunningAgent.start>[0]): Promise<RunningAgent> {
+  const agent = await RunningAgent.start({ ready: /agent running/, ...options });
+  started.push(agent);
+  return agent;
+}
+
+function startServers(data: string, ...args: readonly string[]): Promise<RunningAgent[]> {
+  const cluster = ["-server", "-bootstrap-expect=3", `-retry-join=${network}.1`, "-retry-interval=1s"];
+  const common = [...cluster, "-hcl=performance { raft_multiplier = 1 }", ...args];
+  return Promise.all(
+    [1, 2, 3].map((at) => start({ address: `${network}.${at}`, args: [...common, `-node=s${at}`, `-data-dir=${data}/s${at}`] })),
+  );
+}
+
+/** The name of a good snapshot whose interval begins after this call. */
+async function nextSnapshot(agent: RunningAgent): Promise<string> {
+  const now = `consul-dc1-${new Date().toISOString().replace(/[-:]|\.\d+/g, "")}.snap`;
+  const { LastSuccess } = await until<SnapshotSchedule>(agent, path, (status) => (status.LastSuccess?.Name ?? "") > now);
+  return LastSuccess?.Name as string;
+}
+
+const put = (agent: RunningAgent, value: string) =>
+  insist(
+    () => agent.request("PUT", "/v1/kv/a", value),
+    ({ status }) => status === 200,
+  );
+
+async function restoredValue(agent: RunningAgent): Promise<string> {
+  const { body } = await insist(
+    () => agent.request("GET", "/v1/kv/a?raw"),
+    ({ status }) => status < 500,
+  );
+  return body;
+}
+
+describe("scheduled snapshots in a folder", () => {
+  it("bring a cluster back whose servers were all erased, and leave the files of others alone", async () => {
+    const [data, backups] = [temporaryFolder(), temporaryFolder()];
+    const old = "20000101T000000Z.snap";
+    const foreign = ["manual.snap", `consul-dc2-${old}`, `consul-dc1-east-${old}`, `consul-dc1-${old}.keep`];
+    const kept = [...foreign, "consul-dc1-29990101T000000Z.snap"];
+    const pruned = [`consul-dc1-${old}`, `consul-dc1-${old}.${crypto.randomUUID()}.tmp`];
+    for (const name of [...kept, ...pruned]) writeFileSync(join(backups, name), "");
+    const schedule = `-hcl=snapshot_schedule { interval = "1s" retain = 2 path = "${backups}" }`;
+    const servers = await startServers(
+      data,
+      schedule,
+      '-hcl=telemetry { prometheus_retention_time = "1h" disable_hostname = true }',
+    );
+    const [one] = servers as [RunningAgent];
+    await put(one, "precious");
+    await nextSnapshot(one);
+    await nextSnapshot(one);
+    await insist(
+      () => one.request("GET", "/v1/agent/metrics?format=prometheus"),
+      ({ body }) => /^consul_snapshot_schedule_age_seconds \d+$/m.test(body),
+    );
+    await Promise.all(servers.map((server) => server.stop()));
+    rmSync(data, { recursive: true });
+
+    for (const name of [...kept, ...pruned]) assert.equal(existsSync(join(backups, name)), kept.includes(name), name);
+    const saved = readdirSync(backups).filter((name) => !kept.includes(name) && name.endsWith(".snap"));
+    // The leader may have stopped between saving and pruning.
+    assert.ok([2, 3].includes(saved.length), saved.join());
+    const newest = join(backups, saved.sort().at(-1) as string);
+    assert.equal(statSync(newest).mode & 0o777, 0o600);
+    const again = await startServers(data, schedule, `-restore=${newest}`);
+    for (const server of again) assert.equal(await restoredValue(server), "precious");
+    await nextSnapshot(again[0] as RunningAgent);
+    await Promise.all(again.map((server) => server.stop()));
+  });
+
+  it("are checked by consul validate", async () => {
+    const file = join(temporaryFolder(), "agent.hcl");
+    const validate = (block: string) => {
+      writeFileSync(file, `data_dir = "data"\nbind_addr = "127.0.0.1"\nsnapshot_schedule { ${block} }`);
+      return run(join(root, "scripts/consul"), ["validate", file]);
+    };
+    assert.equal((await validate('path = "s3://backups" s3 { region = "eu-west-1" }')).code, 0);
+    assert.match((await validate("retain = 3")).stderr, /snapshot_schedule\.path must be/);
+  });
+});
+
+const minio = findMinio();
+
+describe("scheduled snapshots in S3", { skip: "missing" in minio && minio.missing }, () => {
+  const keys = { accessKeyId: "backup-user", secretAccessKey: "very-secret-key" };
+  const s3 = new AwsClient({ ...keys, service: "s3", region: "us-east-1" });
+
+  it("are pruned and can be restored; a missing bucket or server is reported without a secret", async (test) => {
+    const folder = temporaryFolder();
+    const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+    const env = {
+      MINIO_ROOT_USER: keys.accessKeyId,
+      MINIO_ROOT_PASSWORD: keys.secretAccessKey,
+      MINIO_BROWSER: "off",
+      MINIO_UPDATE: "off",
+    };
+    const server = spawn("path" in minio ? minio.path : "", ["server", `--address=${address}`, join(folder, "minio")], {
+      env: { ...env, HOME: folder, PATH: process.env["PATH"] },
+      stdio: "ignore",
+    });
+    test.after(() => server.kill("SIGKILL"));
+    const block = (credentials: string) =>
+      `-hcl=snapshot_schedule { interval = "1s" retain = 2 path = "s3://backups/a=b/consul" s3 { endpoint = "http://${address}" ${credentials} } }`;
+    const agent = await start({
+      args: ["-dev", block(`access_key_id = "${keys.accessKeyId}" secret_access_key = "${keys.secretAccessKey}"`)],
+    });
+    await put(agent, "precious");
+    await until<SnapshotSchedule>(agent, path, ({ LastError }) => LastError.endsWith("status 404 NoSuchBucket"));
+    await agent.said(/scheduled snapshot failed.*NoSuchBucket/);
+
+    const bucket = `http://${address}/backups`;
+    assert.equal((await s3.fetch(bucket, { method: "PUT" })).status, 200);
+    for (let count = 0; count < 3; count++) await nextSnapshot(agent);
+    const names = async () => (await (await s3.fetch(`${bucket}?list-type=2`)).text()).match(/consul-dc1-\w+\.snap/g) ?? [];
+    await insist(names, ({ length }) => length === 2);
+    for (const shown of [(await agent.request("GET", "/v1/agent/self")).body, agent.output])
+      assert.ok(!shown.includes(keys.secretAccessKey));
+    await agent.stop();
+
+    const file = join(folder, "newest.snap");
+    writeFileSync(file, new Uint8Array(await (await s3.fetch(`${bucket}/a%3Db/consul/${(await names()).at(-1)}`)).arrayBuffer()));
+    const restored = await start({
+      args: [
+        "-server",
+        "-bootstrap",
+        "-hcl=performance { raft_multiplier = 1 }",
+        `-data-dir=${folder}/data`,
+        `-restore=${file}`,
+        block(""),
+      ],
+      address: `${network}.4`,
+      env: { AWS_ACCESS_KEY_ID: keys.accessKeyId, AWS_SECRET_ACCESS_KEY: keys.secretAccessKey },
+    });
+    assert.equal(await restoredValue(restored), "precious");
+    await nextSnapshot(restored);
+    server.kill("SIGKILL");
+    const status = await until<SnapshotSchedule>(restored, path, ({ LastError }) => LastError.includes("connection refused"));
+    assert.notEqual(status.LastSuccess, null);
+  });
+});

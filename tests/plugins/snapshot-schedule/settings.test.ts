@@ -1,0 +1,41 @@
+import { parseSettings } from "../../../plugins/snapshot-schedule/settings.ts";
+import { backupState } from "../../../plugins/ui/rules/backup.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+
+describe("the block snapshot_schedule", () => {
+  it("keeps 30 hourly snapshots by default", () => {
+    assert.deepEqual(parseSettings([{ path: "/b" }]), { interval: 3_600_000, retain: 30, path: "/b", scheme: undefined, s3: {} });
+  });
+
+  it("names the wrong key, and quotes no secret", () => {
+    const path = "s3://backups";
+    const cases: readonly [unknown, RegExp][] = [
+      [{}, /\.path must be a folder/],
+      [[{ path }, { path }], /must be one block/],
+      [{ path, retian: 1 }, /\.retian is no key/],
+      [{ path, retain: -1 }, /\.retain must/],
+      [{ path, interval: "1500ms" }, /\.interval must/],
+      [{ path, interval: 60 }, /\.interval must/],
+      [{ path: "s3://key:SECRET@backups" }, /\.path must/],
+      [{ path: "s3://backups/../other" }, /\.path must/],
+      [{ path: "/b", s3: {} }, /\.s3 needs a path/],
+      [{ path, s3: { secret_access_key: "SECRET" } }, /needs both/],
+      [{ path, s3: { session_token: "SECRET\n" } }, /\.s3\.session_token must/],
+      [{ path, s3: { endpoint: "https://key:SECRET@example.com" } }, /\.s3\.endpoint must/],
+    ];
+    for (const [section, problem] of cases)
+      assert.throws(
+        () => parseSettings(section),
+        ({ message }: Error) => problem.test(message) && !message.includes("SECRET"),
+      );
+  });
+});
+
+describe("the state of backups", () => {
+  it("is overdue after two intervals and a minute, unless an error says more", () => {
+    const on = { Enabled: true, IntervalSeconds: 3600, LastSuccess: null, LastError: "" };
+    const aged = (AgeSeconds: number) => ({ ...on, LastSuccess: { Name: "a.snap", AgeSeconds } });
+    const schedules = [{ ...on, Enabled: false }, on, aged(7260), aged(7261), { ...aged(7261), LastError: "full" }];
+    assert.deepEqual(schedules.map(backupState), ["off", "pending", "ok", "overdue", "failing"]);
+  });
+});
