@@ -33,7 +33,7 @@ for (const { types, default: built } of Object.values(exports)) entryPoints[base
 const stampedBefore = Date.now() / 1000;
 rmSync("dist.new", { recursive: true, force: true });
 // The rendezvous server is one file without `node:` imports, because it also runs at the edge.
-const { rendezvous, client, web, edge, ...sharing } = entryPoints;
+const { rendezvous, client, fetch, web, edge, ...sharing } = entryPoints;
 // Browsers and workerd have chunks of their own, which import no `node:` module either.
 await build({
   ...common,
@@ -50,12 +50,16 @@ await build({
 });
 const portable = { ...common, outdir: "dist.new", platform: "neutral", splitting: false, banner: {} };
 await build({ ...portable, entryPoints: { rendezvous } });
-await build({ ...portable, entryPoints: { client: "adapters/client/client.ts" }, minify: true });
+await build({
+  ...portable,
+  entryPoints: { client: "adapters/client/client.ts", fetch: "adapters/fetch/fetch.ts" },
+  minify: true,
+});
 const { metafile } = await build({
   ...common,
   metafile: true,
-  // Where there are sockets, the client also has `connect` and `serve`.
-  entryPoints: { ...sharing, "client-mesh": client },
+  // Where there are sockets, the client also has `connect` and `serve`, and `fetch` has mutual TLS.
+  entryPoints: { ...sharing, "client-mesh": client, "fetch-mesh": fetch },
   outdir: "dist.new",
   chunkNames: "chunks/[name]-[hash]",
   minifySyntax: true,

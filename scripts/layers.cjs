@@ -55,7 +55,7 @@ const layers = {
   ],
   adapters: [
     ["adapters/client", "adapters/shared"],
-    ["adapters/node-api/http-connection", "adapters/sim/checkers"],
+    ["adapters/node-api/http-connection", "adapters/sim/checkers", "adapters/fetch"],
     ["adapters/node-api"],
     ["adapters/sim"],
     ["adapters/sim/gossip"],

@@ -14,7 +14,7 @@ import { ConnectionPool } from "../shared/http-pool.ts";
 import { failure, join, type Joined } from "./join.ts";
 import type { ConnectOptions, Upstream } from "./types.ts";
 
-const idlePerInstanceMax = 64;
+export const idlePerInstanceMax = 64;
 /** A body up to this size frees its connection even if nobody reads it. */
 const readAheadBytesMax = 64 * 1024;
 const statusesWithoutBody = [204, 205, 304];
@@ -33,30 +33,39 @@ export async function openUpstream(name: string, options: ConnectOptions): Promi
     joined.leaving.abort();
     pool.clear();
   };
+  const way = { ...joined, pool, name, find: () => joined.mesh.find(destination) };
   const fetch: Upstream["fetch"] = async (input, init) =>
-    send({ ...joined, pool, destination }, new Request(input instanceof Request ? input : new URL(input, base), init));
+    send(way, new Request(input instanceof Request ? input : new URL(input, base), init));
   return { fetch, close, [Symbol.asyncDispose]: close };
 }
 
 interface Way extends Joined {
   readonly pool: ConnectionPool;
-  readonly destination: Destination;
+  readonly name: string;
+  find(): Promise<readonly Target[]>;
+  /** Hears that no target completed a handshake. */
+  onUnreachable?(): void;
+  /** Hears that the exchange is over, and its connection closed or back in the pool. */
+  onEnd?(): void;
 }
 
-async function send(way: Way, request: Request): Promise<Response> {
-  const { mesh, leaving, destination } = way;
+export async function send(way: Way, request: Request): Promise<Response> {
+  const { leaving, name } = way;
   const ending = scope(request.signal);
   const { signal: cancel } = ending;
-  const end = abortWith(leaving, ending);
-  const explain = (error: unknown): unknown =>
-    request.signal.reason ?? failure(`The call of "${destination.name}" failed`, error);
+  const abort = abortWith(leaving, ending);
+  const end = (): void => {
+    abort();
+    way.onEnd?.();
+  };
+  const explain = (error: unknown): unknown => request.signal.reason ?? failure(`The call of "${name}" failed`, error);
   try {
     const { host, pathname, search } = new URL(request.url);
     // Bun forgets the Content-Type of a form if its body is read first.
     const headers = { host, "user-agent": "proconsul", ...Object.fromEntries(request.headers) };
     const body = request.body && new Uint8Array(await abortable(request.arrayBuffer(), cancel));
-    const targets = await abortable(mesh.find(destination), cancel);
-    if (!targets[0]) throw new ConsulError("no-instance", `"${destination.name}" has no healthy instance in the mesh`);
+    const targets = await abortable(way.find(), cancel);
+    if (!targets[0]) throw new ConsulError("no-instance", `"${name}" has no healthy instance in the mesh`);
     const url = `${pathname}${search}`;
     const sent = { method: request.method, url, headers, headersAreLatin1: true, cancel, ...(body && { body }) };
     return await streamed(firstReachable(way, targets, cancel), sent, { end, explain });
@@ -70,7 +79,7 @@ async function send(way: Way, request: Request): Promise<Response> {
  * A client whose URLs are paths. Each target gets its own exchange, so that the pool keeps a
  * connection under the instance at its other end, and uses it only while that one is healthy.
  */
-function firstReachable({ mesh, runtime, pool }: Way, targets: readonly Target[], cancel: Cancel): HttpClient {
+function firstReachable({ mesh, runtime, pool, onUnreachable }: Way, targets: readonly Target[], cancel: Cancel): HttpClient {
   return {
     async request(request) {
       let firstFailure: unknown;
@@ -91,6 +100,7 @@ function firstReachable({ mesh, runtime, pool }: Way, targets: readonly Target[]
           firstFailure ??= error;
         }
       }
+      onUnreachable?.();
       throw firstFailure;
     },
   };

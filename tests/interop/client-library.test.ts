@@ -1,7 +1,8 @@
-/** `proconsul/client` against the real Consul. */
+/** `proconsul/client` and `proconsul/fetch` against the real Consul. */
 import { after, before } from "node:test";
 import { createClient } from "../../adapters/client/client.ts";
 import { caseNames, runCase, suiteConfig } from "../adapters/client/suite.ts";
+import { cases, createSite } from "../adapters/fetch/suite.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { waitLimit } from "../support/wait-limit.ts";
@@ -24,6 +25,12 @@ describe("proconsul/client against the real Consul", { skip: "missing" in found 
   after(() => peer.stop());
 
   for (const name of caseNames) it(name, () => runCase(name, address));
+
+  for (const [name, run] of Object.entries(cases))
+    it(`fetch ${name}`, async () => {
+      using site = createSite(address);
+      await run(site, address);
+    });
 
   it("shares its locks with consul lock", async () => {
     const command = (timeout: string) =>

@@ -13,6 +13,7 @@ import { client } from "./client.ts";
 import { cluster } from "./cluster.ts";
 import { dns } from "./dns.ts";
 import { fairness } from "./fairness.ts";
+import { fetchByName } from "./fetch.ts";
 import type { Figure } from "./figures.ts";
 import { health } from "./health.ts";
 import { kvRead } from "./kv-read.ts";
@@ -40,6 +41,7 @@ const families: Readonly<Record<FamilyName, (terms: Terms) => AsyncGenerator<Fig
   agent,
   dns,
   client,
+  fetch: fetchByName,
   watch,
   startup,
   memory,

@@ -31,6 +31,7 @@ const families = [
   "agent",
   "dns",
   "client",
+  "fetch",
   "watch",
   "startup",
   "memory",

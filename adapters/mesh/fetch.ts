@@ -1,0 +1,26 @@
+/** `proconsul/fetch` on Node, Bun and Deno: adapters/fetch, with mutual TLS. */
+import { createFetchClient } from "../fetch/client.ts";
+import type { MeshSender } from "../fetch/sending.ts";
+import type { FetchClient, FetchClientOptions } from "../fetch/types.ts";
+
+export { ConsulError } from "../client/errors.ts";
+export type { FetchClient, FetchClientOptions, HttpServer, ServerRegistrationOptions } from "../fetch/types.ts";
+
+/** Makes a client from options or from an address. Sends nothing yet. */
+export function createClient(options: FetchClientOptions | string = {}): FetchClient {
+  return createFetchClient(options, loadedAtFirstCall);
+}
+
+function loadedAtFirstCall(as: string, options: FetchClientOptions): MeshSender {
+  let sender: MeshSender | undefined;
+  return {
+    async prepare() {
+      if (sender) return sender.prepare();
+      const { createMeshSender } = await import("./sender.ts");
+      sender ??= createMeshSender(as, options);
+      return sender.prepare();
+    },
+    isConnectFailure: (error) => sender?.isConnectFailure(error) ?? false,
+    rest: () => sender?.rest(),
+  };
+}

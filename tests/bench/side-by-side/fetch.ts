@@ -1,0 +1,38 @@
+/** Measures how much longer a call by service name takes than `fetch` with an address. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { createClient } from "../../../adapters/fetch/fetch.ts";
+import { type Figure, median } from "./figures.ts";
+import { put, startServer, type Terms } from "./terms.ts";
+
+/** The two take turns this often, because the machine drifts by more than they differ. */
+const callsPerTurn = 50;
+const instance = `const server = require("node:http").createServer((_, response) => response.end("ok"));
+server.listen(0, "127.0.0.1", () => console.log(server.address().port));
+process.stdin.resume().on("end", () => process.exit());`;
+
+export async function* fetchByName(terms: Terms): AsyncGenerator<Figure> {
+  const agent = await startServer(terms, undefined, "connect { enabled = true }");
+  const Port = Number(`${await once(spawn(process.execPath, ["-e", instance]).stdout, "data")}`);
+  await put(
+    agent,
+    "/v1/catalog/register",
+    JSON.stringify({ Node: "n", Address: "127.0.0.1", Service: { Service: "web", Port } }),
+  );
+  using consul = createClient(`127.0.0.1:${agent.ports.http}`);
+  const turn = async (call: () => Promise<Response>): Promise<number> => {
+    const began = performance.now();
+    for (let at = 0; at < callsPerTurn; at++) await (await call()).text();
+    return (1000 * (performance.now() - began)) / callsPerTurn;
+  };
+  const turns: { readonly plain: number; readonly named: number }[] = [];
+  for (const end = performance.now() + 2000 * terms.seconds; performance.now() < end; )
+    turns.push({
+      plain: await turn(() => fetch(`http://127.0.0.1:${Port}/`)),
+      named: await turn(() => consul.fetch("http://web/")),
+    });
+  const warm = turns.slice(turns.length >> 1);
+  yield { name: "fetch by service name, one call", unit: "µs", value: median(warm.map(({ named }) => named))! };
+  const more = median(warm.map(({ plain, named }) => 100 * (named / plain - 1)))!;
+  yield { name: "fetch by service name, more time than plain fetch", unit: "%", value: more };
+}

@@ -1,0 +1,149 @@
+/** `proconsul/fetch` before our agent, on the `fetch`, the TLS and the servers of the runtime. */
+import { after, before } from "node:test";
+import { Hono } from "hono";
+import type { AgentHandle } from "../../adapters/compose/embed.ts";
+import type { HttpServer } from "../../adapters/mesh/fetch.ts";
+import { cases, codeOf, createSite } from "../adapters/fetch/suite.ts";
+import { createAgent } from "../support/embedded.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { insist, waitLimit } from "../support/wait-limit.ts";
+
+function countRequests() {
+  const requests = {
+    open: 0,
+    fetch(url: string, init: RequestInit) {
+      requests.open++;
+      return fetch(url, init).finally(() => requests.open--);
+    },
+  };
+  return requests;
+}
+
+describe("proconsul/fetch", () => {
+  let agent: AgentHandle;
+  before(async () => {
+    agent = await createAgent({ config: { connect: { enabled: true } } });
+  });
+  after(() => agent.stop());
+
+  for (const [name, run] of Object.entries(cases))
+    it(name, async () => {
+      using site = createSite(agent.url!);
+      await run(site, agent.url!);
+    });
+
+  it("loses none of 10,000 requests while instances are killed and redeployed", async () => {
+    using site = createSite(agent.url!);
+    const running = await Promise.all(["a", "b", "c"].map((id) => site.start("fleet", id)));
+    const seen = new Set<string>();
+    let sent = 0;
+    async function redeploy(id: string): Promise<void> {
+      const victim = running.shift()!;
+      victim.kill();
+      running.push(await site.start("fleet", id));
+      // The dead instance stays listed as healthy until its successor serves.
+      await site.reaches("http://fleet/", id);
+      await site.put("/v1/catalog/deregister", { Node: victim.id });
+    }
+    let deploying = Promise.resolve();
+    const caller = async (): Promise<void> => {
+      while (sent < 10_000) {
+        const at = ++sent;
+        if (at % 1000 === 500) {
+          deploying = deploying.then(() => redeploy(`new${at}`));
+          await deploying;
+        }
+        seen.add(await site.said("http://fleet/", at % 4 ? {} : { method: "PUT", body: "a" }));
+      }
+    };
+    await Promise.all(Array.from({ length: 16 }, caller));
+    assert.ok(seen.size > 6, [...seen].join());
+  });
+
+  it("changes headers, and keeps a hashed key with one instance", async () => {
+    using site = createSite(agent.url!);
+    for (const id of ["s1", "s2", "s3"]) await site.start("sticky", id);
+    await site.configure("service-defaults", "sticky", { Protocol: "http" });
+    const LoadBalancer = { Policy: "ring_hash", HashPolicies: [{ Field: "header", FieldValue: "user" }] };
+    await site.configure("service-resolver", "sticky", { LoadBalancer });
+    const Destination = { RequestHeaders: { Set: { via: "router" } }, ResponseHeaders: { Add: { seen: "yes" } } };
+    await site.configure("service-router", "sticky", { Routes: [{ Match: { HTTP: { PathPrefix: "/" } }, Destination }] });
+    const answers: string[] = [];
+    for (let user = 0; user < 50; user++)
+      answers.push(...Object.keys(await site.count("http://sticky/", 3, { headers: { user: `${user}` } })));
+    assert.deepEqual([answers.length, [...new Set(answers)].sort()], [50, ["s1 router", "s2 router", "s3 router"]]);
+    assert.equal((await site.consul.fetch("http://sticky/")).headers.get("seen"), "yes");
+  });
+
+  it("fails over to another datacenter", async () => {
+    using site = createSite(agent.url!);
+    const [wan] = await site.consul.request<{ Addr: string; Port: number }[]>("/v1/agent/members", { query: { wan: 1 } });
+    await using other = await createAgent({ config: { datacenter: "dc2", retry_join_wan: [`${wan!.Addr}:${wan!.Port}`] } });
+    using far = createSite(other.url!);
+    await far.start("global", "far");
+    const near = await site.start("global", "near");
+    await site.configure("service-resolver", "global", { Failover: { "*": { Datacenters: ["dc2"] } } });
+    assert.deepEqual(await site.count("http://global/", 5), { near: 5 });
+    await site.list("global", "near", near.port, { Status: "critical" });
+    await site.reaches("http://global/", "far");
+  });
+
+  it("works without Connect, ends idle watches, and keeps the last list while the agent is away", async () => {
+    await using own = await createAgent({ config: { connect: { enabled: false } } });
+    const requests = countRequests();
+    using site = createSite(own.url!, { idleTimeout: 1, fetch: requests.fetch });
+    await site.start("lasting", "lasting");
+    assert.equal(await site.said("http://lasting/"), "lasting");
+    for (const isDone of [() => requests.open > 0, () => requests.open === 0]) await insist(async () => isDone(), Boolean);
+    await own.stop();
+    assert.equal(await site.said("http://lasting/"), "lasting");
+    assert.equal(await codeOf(site.said("http://never-seen/")), "unavailable");
+  });
+
+  it("runs at most 150 watches", async () => {
+    const requests = countRequests();
+    using site = createSite(agent.url!, { idleTimeout: waitLimit, fetch: requests.fetch });
+    for (let at = 0; at < 55; at++) assert.equal(await codeOf(site.said(`http://name${at}/`)), "unknown-service");
+    await insist(
+      async () => requests.open,
+      (open) => open === 150,
+    );
+  });
+
+  for (const enabled of [true, false])
+    it(`tells denied access from an unknown service, and shows no instance the token, with Connect ${enabled}`, async () => {
+      const acl = { enabled: true, default_policy: "deny", tokens: { initial_management: "root" } };
+      await using own = await createAgent({ config: { acl, connect: { enabled } } });
+      using root = createSite(own.url!, { token: "root" });
+      await root.start("open", "open", {}, ({ rawHeaders }, response) => response.end(rawHeaders.join()));
+      for (const name of ["secret", "open-hidden"]) await root.start(name, name);
+      const Rules = 'service_prefix "open" { policy = "read" } node "open" { policy = "read" }';
+      await root.put("/v1/acl/policy", { Name: "open", Rules });
+      const { SecretID: token, AccessorID } = (await root.put("/v1/acl/token", { Policies: [{ Name: "open" }] })) as Record<
+        "SecretID" | "AccessorID",
+        string
+      >;
+      using site = createSite(own.url!, { token });
+      assert.equal((await site.said("http://open/")).includes(token), false);
+      const codes = ["secret", "open-hidden", "open-missing"].map((name) => codeOf(site.said(`http://${name}/`)));
+      assert.deepEqual(await Promise.all(codes), ["refused", "refused", "unknown-service"]);
+      await root.consul.request(`/v1/acl/token/${AccessorID}`, { method: "DELETE" });
+      site.consul.close();
+      await site.reaches("http://open/", "refused");
+    });
+
+  it("registers the runtime's own server with a Hono app, but not the app alone", async () => {
+    using site = createSite(agent.url!);
+    const app = new Hono().get("/", (context) => context.text("hono"));
+    assert.equal(await codeOf(site.consul.register(app as never, { name: "hono" })), "invalid");
+    type Serving = { serve(...given: unknown[]): HttpServer & { stop?(): unknown; shutdown?(): unknown } };
+    const { Bun, Deno } = globalThis as { Bun?: Serving; Deno?: Serving };
+    const server = Bun?.serve({ port: 0, fetch: app.fetch }) ?? Deno?.serve({ port: 0, onListen() {} }, app.fetch);
+    // Node's own server is among the cases above.
+    if (!server) return;
+    const { id } = await site.consul.register(server, { name: "hono" });
+    await site.reaches("http://hono/", "hono");
+    await (server.shutdown ? server.shutdown() : server.stop?.());
+    assert.equal(id in (await site.consul.request<object>("/v1/agent/services")), false);
+  });
+});

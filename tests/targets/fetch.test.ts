@@ -1,0 +1,91 @@
+/** The built `proconsul/fetch` in workerd, and in processes that must end. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, before } from "node:test";
+import type { AgentHandle } from "../../adapters/compose/embed.ts";
+import { serve } from "../../adapters/mesh/mesh.ts";
+import { createSite } from "../adapters/fetch/suite.ts";
+import { createAgent } from "../support/embedded.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { root, temporaryFolder } from "../support/program.ts";
+import { insist } from "../support/wait-limit.ts";
+import { startWorkerd } from "../support/workerd.ts";
+
+const config = `using Workerd = import "/workerd/workerd.capnp";
+const config :Workerd.Config = (
+  sockets = [(name = "http", address = "127.0.0.1:0", http = (), service = "main")],
+  services = [
+    (name = "internet", network = (allow = ["local"])),
+    (name = "main", worker = (
+      compatibilityDate = "2024-11-11",
+      modules = [(name = "worker", esModule = embed "worker.js"), (name = "client", esModule = embed "client.js")]))]);`;
+
+describe("the built proconsul/fetch", () => {
+  let agent: AgentHandle;
+  before(async () => {
+    agent = await createAgent({ config: { connect: { enabled: true } } });
+  });
+  after(() => agent.stop());
+
+  function startProgram(source: string) {
+    const head = `import { createClient } from ${JSON.stringify(join(root, "dist/fetch-mesh.mjs"))};`;
+    const env = { ...process.env, CONSUL_HTTP_ADDR: agent.url! };
+    return spawn(process.execPath, ["--input-type=module", "-e", head + source], { env, stdio: "inherit" });
+  }
+
+  it("serves the requests of a Worker with one client, past a dead instance and a redeployment", async () => {
+    using site = createSite(agent.url!);
+    const [first, dead] = [await site.start("origin", "first"), await site.start("origin", "dead")];
+    dead.kill();
+    const worker = `import { createClient } from "client";
+const consul = createClient("${agent.url}");
+export default { fetch: ({ url }) => consul.fetch("http:/" + new URL(url).pathname).catch(({ code }) => new Response(code)) };`;
+    const cwd = temporaryFolder();
+    const files = { "config.capnp": config, "worker.js": worker, "client.js": readFileSync(join(root, "dist/fetch.mjs")) };
+    for (const [file, text] of Object.entries(files)) writeFileSync(join(cwd, file), text);
+    const workerd = await startWorkerd(cwd);
+    try {
+      const ask = async (name: string) => (await fetch(`${workerd.url}/${name}`)).text();
+      assert.deepEqual(new Set(await Promise.all(Array.from({ length: 20 }, () => ask("origin")))), new Set(["first"]));
+      assert.equal(await ask("localhost"), "unknown-service");
+      await site.start("origin", "second");
+      first.kill();
+      await insist(
+        () => ask("origin"),
+        (text) => text === "second",
+      );
+    } finally {
+      await workerd.kill();
+    }
+  });
+
+  it("lets a process that has called the mesh exit by itself", async () => {
+    using site = createSite(agent.url!);
+    await using _server = await serve("safe", () => new Response("safe"), { consul: agent.url!, address: "127.0.0.1" });
+    await insist(
+      () => site.consul.service("safe").healthy(),
+      ({ length }) => length > 0,
+    );
+    const child = startProgram('await (await createClient({ as: "job", idleTimeout: 1 }).fetch("http://safe/")).text();');
+    assert.deepEqual(await once(child, "exit"), [0, null]);
+  });
+
+  it("deregisters on SIGTERM, finishes the running request, and exits", async () => {
+    using site = createSite(agent.url!);
+    const child = startProgram(`import { createServer } from "node:http";
+const server = createServer(({ url }, response) => {
+  response.setHeader("connection", "close");
+  if (url === "/") return response.end("up");
+  process.kill(process.pid, "SIGTERM");
+  setInterval(() => server.listening || response.end("finished"), 5);
+});
+await createClient().register(server.listen(0), { name: "leaving" });`);
+    const exited = once(child, "exit");
+    await site.reaches("http://leaving/", "up");
+    assert.equal(await site.said("http://leaving/last", { method: "POST" }), "finished");
+    assert.deepEqual(await exited, [143, null]);
+    assert.deepEqual(await site.consul.request("/v1/agent/services"), {});
+  });
+});
