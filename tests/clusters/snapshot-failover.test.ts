@@ -129,6 +129,27 @@ describe("a schedule of snapshots", () => {
     assert.notEqual((await statusAt(agent, isGood)).LastSuccess?.Name, LastSuccess?.Name);
   });
 
+  it("needs no token of the servers under ACLs, and tells its state only to operators", async () => {
+    const targets = new Targets("separate");
+    const token = "5f8f3c0e-7d1b-4c5e-9a42-0b6f1e2d3c4a";
+    const acl = { enabled: true, default_policy: "deny", tokens: { initial_management: token } };
+    await using cluster = await createCluster({
+      clients: 1,
+      plugins: [targets.plugin],
+      config: { acl, snapshot_schedule: century },
+    });
+    const asOperator = (member: (typeof cluster.servers)[number]) => ({
+      fetch: (path: string) => member.fetch(path, { headers: { "X-Consul-Token": token } }),
+    });
+    for (const member of [...cluster.clients, ...cluster.servers]) {
+      await statusAt(asOperator(member), isGood);
+      assert.equal((await member.fetch("/v1/operator/snapshot-schedule")).status, 403);
+    }
+    await (await cluster.leader()).kill();
+    await statusAt(asOperator(await cluster.leader()), isGood);
+    assert.equal(targets.writes.length, 1);
+  });
+
   it("is off without the block, and stops the start if no plugin serves its path", async () => {
     await using agent = await createAgent();
     assert.deepEqual(await statusAt(agent, () => true), { Enabled: false, IntervalSeconds: 0, LastSuccess: null, LastError: "" });

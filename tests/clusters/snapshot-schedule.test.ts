@@ -1,11 +1,14 @@
 /** `consul agent` with `snapshot_schedule`: a folder, and a real server with the API of S3. */
 import { spawn } from "node:child_process";
-import { existsSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { randomBytes } from "node:crypto";
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after } from "node:test";
+import { gunzipSync } from "node:zlib";
 import { AwsClient } from "aws4fetch";
 import type { SnapshotSchedule } from "../../plugins/ui/rules/backup.ts";
 import { freePorts } from "../support/free-ports.ts";
+import { FullDisk } from "../support/full-disk.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { findMinio } from "../support/peer.ts";
 import { ownPortRange } from "../support/port-range.ts";
@@ -84,10 +87,46 @@ describe("scheduled snapshots in a folder", () => {
     assert.ok([2, 3].includes(saved.length), saved.join());
     const newest = join(backups, saved.sort().at(-1) as string);
     assert.equal(statSync(newest).mode & 0o777, 0o600);
-    const again = await startServers(data, schedule, `-restore=${newest}`);
+    const later = join(backups, "later");
+    const again = await startServers(
+      data,
+      `-hcl=snapshot_schedule { interval = "876000h" path = "${later}" }`,
+      `-restore=${newest}`,
+    );
     for (const server of again) assert.equal(await restoredValue(server), "precious");
-    await nextSnapshot(again[0] as RunningAgent);
+    // A snapshot of the empty state before the restore would displace a good one.
+    const { LastSuccess } = await until<SnapshotSchedule>(
+      again[0] as RunningAgent,
+      path,
+      (status) => status.LastSuccess !== null,
+    );
+    assert.ok(gunzipSync(readFileSync(join(later, LastSuccess?.Name ?? ""))).includes("precious"));
     await Promise.all(again.map((server) => server.stop()));
+  });
+
+  it("keep the last good one on a full disk, which is logged and counted", async () => {
+    const disk = await FullDisk.make();
+    const schedule = `-hcl=snapshot_schedule { interval = "1s" retain = 1 path = "${disk.folder}" }`;
+    const agent = await start({
+      args: ["-dev", schedule, '-hcl=telemetry { prometheus_retention_time = "1h" }'],
+      ...(disk.command && { command: disk.command }),
+    });
+    // The snapshot must exceed the megabyte that a file may have where no disk can be mounted.
+    for (const key of "abcd") await agent.request("PUT", `/v1/kv/${key}`, randomBytes(300_000).toString("base64"));
+    await nextSnapshot(agent);
+    const files = () => readdirSync(disk.folder).filter((name) => name.endsWith(".snap"));
+    await disk.fill(agent.pid);
+    // The state outgrows the room that a file may leave which is pruned meanwhile.
+    for (const key of "efghijkl") await agent.request("PUT", `/v1/kv/${key}`, randomBytes(300_000).toString("base64"));
+    const isFull = /no space left on device|file too large/i;
+    const { LastSuccess } = await until<SnapshotSchedule>(agent, path, ({ LastError }) => isFull.test(LastError));
+    await agent.said(/\[ERROR\].*scheduled snapshot failed/);
+    assert.match(
+      (await agent.request("GET", "/v1/agent/metrics?format=prometheus")).body,
+      /^consul_snapshot_schedule_failures [1-9]/m,
+    );
+    await agent.stop();
+    assert.deepEqual(files(), [LastSuccess?.Name]);
   });
 
   it("are checked by consul validate", async () => {
