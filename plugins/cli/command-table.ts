@@ -20,6 +20,7 @@ export const sections: readonly { readonly title: string; readonly commands: rea
     title: "Operate the cluster",
     commands: [
       "console",
+      "doctor",
       "members",
       "invite",
       "join",
@@ -134,6 +135,7 @@ const rows: readonly (readonly [path: string, synopsis: string, does: Entry["doe
   ["console", "Serve the web UI for any cluster", () => load(import("./commands/console.ts"))],
   ["debug", "Record what the agent does into an archive", () => load(import("./commands/debug.ts"))],
   ["discover", "Print the addresses that a provider finds", () => load(import("./commands/discover.ts"))],
+  ["doctor", "Say what is wrong with the cluster or a service", () => load(import("./commands/doctor.ts"))],
   ["event", "Fire an event", () => load(import("./commands/event.ts"))],
   ["exec", "Run a command on many nodes", () => load(import("./commands/exec.ts"))],
   ["force-leave", "Declare a failed member as gone", () => load(import("./commands/force-leave.ts"))],

@@ -1,6 +1,22 @@
-/** The web UI's page for any HTTP server that also answers under /v1/. It needs no agent. */
+/**
+ * The web UI's page for any HTTP server that also answers under /v1/, and the rules by which it
+ * rates a cluster. Neither needs an agent.
+ */
 import type { PageFacts } from "./facts.ts";
 import { type PageRoute, pageRoute } from "./replies.ts";
+
+export { backupState, type SnapshotSchedule } from "./rules/backup.ts";
+export {
+  type Autopilot,
+  clusterHealth,
+  failedMembers,
+  type Member,
+  memberStatus,
+  type Peer,
+  releaseOf,
+} from "./rules/cluster.ts";
+export { type CheckStatus, checkState, instanceState, serviceState } from "./rules/health.ts";
+export { certificatesOf, type Metrics, memoryUse, rateCertificate } from "./rules/metrics.ts";
 
 /** `path` begins and ends with a slash. The first request loads the page's bytes. */
 export function consoleRoute(path: string, facts: () => PageFacts = () => ({})): PageRoute {

@@ -1,9 +1,8 @@
 /** `consul troubleshoot ports`: tries to connect to the ports of an agent. */
-import type { Millis } from "../../../core/types/ids.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
 import { type Call, CommandError, defineCommand, say } from "../command.ts";
 import { textFlag } from "../flags.ts";
+import { isPortOpen } from "../port-probe.ts";
 
 const flags = {
   host: { kind: "string", initial: "", env: "CONSUL_HTTP_ADDR", help: "The agent's address or name." },
@@ -22,7 +21,6 @@ export const command = defineCommand({
 });
 
 const usualPorts = "8600,8500,8501,8502,8503,8301,8302,8300";
-const connectTimeout: Millis = 5000;
 const atOnceMax = 16;
 
 async function run({ context, flags: given }: Call<typeof flags>): Promise<number> {
@@ -34,19 +32,11 @@ async function run({ context, flags: given }: Call<typeof flags>): Promise<numbe
   if (wrong !== undefined) throw new CommandError(`-ports: "${wrong}" is not a port`);
   const to = host.replace(/^\[|\]$/g, "");
   const lines = await mapConcurrently(ports, atOnceMax, async (port) => {
-    const state = (await isOpen(context, to, Number(port))) ? "open" : "closed, unreachable, or the connection timed out";
+    const state = (await isPortOpen(context, { host: to, port: Number(port) }))
+      ? "open"
+      : "closed, unreachable, or the connection timed out";
     return `TCP: Port ${port} on ${host} is ${state}.`;
   });
   for (const line of lines) say(context, line);
   return 0;
-}
-
-async function isOpen({ streams }: Call<typeof flags>["context"], host: string, port: number): Promise<boolean> {
-  try {
-    const stream = await streams.connect({ host, port }, { timeout: connectTimeout });
-    stream.abort(new AgentError("closed", { message: "The port is open" }));
-    return true;
-  } catch {
-    return false;
-  }
 }

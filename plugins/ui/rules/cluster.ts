@@ -125,3 +125,9 @@ export function peersOf(addresses: readonly string[], leader: string, members: r
 
 export const failedMembers = (members: readonly Member[]): string[] =>
   members.filter(({ Status }) => Status === memberStatus.failed).map(({ Name }) => Name);
+
+/** "Proconsul 0.1.0" for our agents, and Consul's bare version for others. */
+export const versionText = (proconsul: string | undefined, consul: string | undefined) =>
+  proconsul ? `Proconsul ${proconsul}` : consul;
+
+export const releaseOf = ({ Tags }: Member): string | undefined => versionText(Tags.proconsul, Tags.build?.split(":")[0]);

@@ -1,5 +1,6 @@
 /** The agent behind the page: its name, its features, and whether it still answers. */
 import { computed, effect, signal } from "@preact/signals";
+import { versionText } from "../../rules/cluster.ts";
 import { call, request, statusOf } from "./api.ts";
 import { tabVisible } from "./connections.ts";
 import { datacenter, homeDatacenter, type Query } from "./router.ts";
@@ -30,10 +31,6 @@ interface Self {
 }
 
 const product = "Proconsul ";
-
-/** "Proconsul 0.1.0" for our agents, and Consul's bare version for others. */
-export const versionText = (proconsul: string | undefined, consul: string | undefined) =>
-  proconsul ? product + proconsul : consul;
 
 /** The versions of two products have no order. */
 export const isSameProduct = (one: string, other: string): boolean => one.startsWith(product) === other.startsWith(product);

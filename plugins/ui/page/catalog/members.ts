@@ -9,9 +9,10 @@ import {
   type Member,
   type Peer,
   peersOf,
+  releaseOf,
 } from "../../rules/cluster.ts";
 import { millisOf } from "../../rules/health.ts";
-import { contact, self, versionText } from "../base/agent.ts";
+import { contact, self } from "../base/agent.ts";
 import { type Live, useLive } from "../base/live.ts";
 import { atHome } from "../base/router.ts";
 import { hour } from "../base/time.ts";
@@ -45,10 +46,7 @@ export function useMembers(pool: "lan" | "wan" = "lan"): readonly Member[] | und
 /** Returns a function that gives the version of a node's agent, if gossip knows it. */
 export function useMemberVersions(): (name: string) => string | undefined {
   const members = useMembers();
-  const versions = useMemo(
-    () => new Map(members?.map(({ Name, Tags }) => [Name, versionText(Tags.proconsul, Tags.build?.split(":")[0])])),
-    [members],
-  );
+  const versions = useMemo(() => new Map(members?.map((member) => [member.Name, releaseOf(member)])), [members]);
   return (name) => versions.get(name);
 }
 

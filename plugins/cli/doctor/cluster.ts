@@ -1,0 +1,226 @@
+/** The checks of a cluster. The web UI decides by the same rules. */
+import type { HttpClientResponse } from "../../../core/ports/http.ts";
+import { type Address, formatAddress } from "../../../core/ports/net.ts";
+import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+import {
+  type Autopilot,
+  backupState,
+  certificatesOf,
+  clusterHealth,
+  failedMembers,
+  type Member,
+  type Metrics,
+  memberStatus,
+  memoryUse,
+  type Peer,
+  rateCertificate,
+  releaseOf,
+  type SnapshotSchedule,
+} from "../../ui/extension.ts";
+import { isPortOpen } from "../port-probe.ts";
+import { type AgentReader, needsToken } from "./reader.ts";
+import { listed, type Report, shown, spanText } from "./report.ts";
+
+type Check = (agent: AgentReader, report: Report) => Promise<void>;
+
+export const clusterChecks = { quorum, members, ports, releases, clock, certificates, acl, tls, gossip, memory, backup };
+
+/** Ports are tried at so many members, servers first. */
+const probedMembersMax = 64;
+const probesAtOnceMax = 32;
+const clockTimeout: Millis = 3000;
+/** Tokens, certificates and join codes expire by the clock. NTP keeps it within much less. */
+const skewMax: Millis = 2000;
+const mebibyte = 1024 * 1024;
+
+export async function checkCluster(agent: AgentReader, report: Report, skipped: readonly string[]): Promise<void> {
+  const checks = Object.entries<Check>(clusterChecks).filter(([name]) => !skipped.includes(name));
+  await Promise.all(checks.map(([, check]) => check(agent, report)));
+  const self = await agent.self();
+  if (self) report.notes.push(`Certificates, memory and settings are those of the agent ${shown(self.Config.NodeName)} alone.`);
+}
+
+const readMembers = async (agent: AgentReader) => (await agent.read<(Member & { Port: number })[]>("/v1/agent/members")) ?? [];
+const aliveMembers = async (agent: AgentReader) =>
+  (await readMembers(agent)).filter(({ Status }) => Status === memberStatus.alive);
+const isServer = ({ Tags }: Member): boolean => Tags.role === "consul";
+
+async function quorum(agent: AgentReader, report: Report): Promise<void> {
+  const members = await readMembers(agent);
+  const peers = (await agent.read<{ Servers: Peer[] | null }>("/v1/operator/raft/configuration"))?.Servers;
+  const hasLeader = peers?.some(({ Leader }) => Leader);
+  const autopilot = hasLeader ? await agent.read<Autopilot>("/v1/operator/autopilot/health", {}) : undefined;
+  const health = clusterHealth({ peers: peers === null ? [] : peers, autopilot: autopilot ?? undefined, members });
+  const inState = (state: string) => health.servers.filter((server) => server.state === state).map(({ Node }) => Node);
+  const causes = Object.entries({ Failed: inState("failed"), Unhealthy: inState("unhealthy"), Removed: health.removed })
+    .map(([what, names]) => (names.length > 0 ? ` ${what}: ${listed(names)}.` : ""))
+    .join("");
+  const count = `${health.votersAlive} of ${health.voters} voters are alive, and the quorum is ${health.quorum}.${causes}`;
+  const restart = "Start the failed servers again. If a majority is lost for good, recover with peers.json or from a snapshot.";
+  const replace = "Start the missing server again, or add a new one. Keep an odd number of at least three.";
+  if (health.state === "leaderless" && health.voters === 0)
+    report.critical("quorum", "The cluster has never had a leader.", "Start and join as many servers as -bootstrap-expect says.");
+  else if (health.state === "leaderless")
+    report.critical("quorum", `The cluster has no leader, so writes fail. ${count}`, restart);
+  else if (health.state === "noQuorum") report.critical("quorum", `The agent reaches too few servers. ${count}`, restart);
+  else if (health.state === "atRisk") report.critical("quorum", `The cluster cannot lose another server. ${count}`, replace);
+  else if (health.state === "degraded") report.warning("quorum", `A server is not healthy. ${count}`, replace);
+  else if (health.state === "single") report.notes.push("There is one server, so its failure stops the cluster.");
+  else if (health.state !== "unknown") return;
+  else if (members.length > 0 && !agent.filtered.has("/v1/agent/members") && !(await aliveMembers(agent)).some(isServer))
+    report.critical("quorum", "The agent knows no server that is alive.", "Start the servers, or join them: consul join ADDRESS");
+  else report.warning("quorum", "The failure tolerance is unknown.", "Fix the other problems, or try again after the election.");
+}
+
+async function members(agent: AgentReader, report: Report): Promise<void> {
+  const all = await agent.read<Member[]>("/v1/agent/members");
+  const failed = failedMembers(all ?? []);
+  if (all?.length === 0 || agent.filtered.has("/v1/agent/members")) report.warning("token", "ACLs hide members.", needsToken);
+  if (failed.length === 0) return;
+  const fix = "Start them again, or check the network. Remove one that is gone for good: consul force-leave -prune NAME";
+  report.warning("members", `Members have failed: ${listed(failed)}.`, fix);
+}
+
+async function ports(agent: AgentReader, report: Report): Promise<void> {
+  const alive = (await aliveMembers(agent)).sort((a, b) => Number(isServer(b)) - Number(isServer(a)));
+  if (alive.length > probedMembersMax) report.notes.push(`Ports were tried at ${probedMembersMax} of ${alive.length} members.`);
+  const targets = alive.slice(0, probedMembersMax).flatMap((member) => {
+    const { Name: name, Addr: host, Port: port, Tags } = member;
+    return [
+      { name, use: "gossip", host, port },
+      ...(isServer(member) ? [{ name, use: "server", host, port: Number(Tags.port) }] : []),
+    ];
+  });
+  const closed = await mapConcurrently(targets, probesAtOnceMax, async ({ name, use, ...address }) =>
+    (await isPortOpen(agent.context, address)) ? [] : [`the ${use} port ${formatAddress(address)} of ${name}`],
+  );
+  if (closed.flat().length === 0) return;
+  const fix = "Open these TCP ports to all agents, or correct -bind and -advertise. Outside of their network, give -skip=ports.";
+  report.warning("ports", `This machine cannot connect to ${listed(closed.flat())}.`, fix);
+}
+
+async function releases(agent: AgentReader, report: Report): Promise<void> {
+  const alive = await aliveMembers(agent);
+  const all = [...new Set(alive.map(releaseOf))];
+  if (all.length < 2) return;
+  const groups = all.map((release) => {
+    const names = alive.filter((member) => releaseOf(member) === release).map(({ Name }) => Name);
+    return `${/^\d/.test(release ?? "") ? "Consul " : ""}${shown(release ?? "an unknown one")} (${listed(names)})`;
+  });
+  report.warning("releases", `Agents run different releases: ${groups.sort().join("; ")}.`, "Finish the upgrade, servers first.");
+}
+
+/** Compares the header Date with this machine's clock. The other servers get no token. */
+async function clock(agent: AgentReader, report: Report): Promise<void> {
+  const { clock, httpClient } = agent.context;
+  const self = await agent.self();
+  const compare = async (name: string, ask: () => Promise<HttpClientResponse>): Promise<string[]> => {
+    const begun = clock.wall();
+    const date = Date.parse((await ask().catch(() => undefined))?.headers["date"] ?? "");
+    // The header has whole seconds, and was made at some time during the request.
+    const [ahead, behind] = [date - clock.wall(), begun - (date + 1000)];
+    if (Math.max(ahead, behind) > skewMax) {
+      const problem = `The clock of ${shown(name)} is ${ahead > 0 ? `${spanText(ahead)} ahead of` : `${spanText(behind)} behind`} this machine's.`;
+      report.warning("clock", problem, "Synchronize both with NTP. Tokens and certificates expire by the clock.");
+    }
+    return Number.isNaN(date) ? [name] : [];
+  };
+  const askWithoutToken = (address: Address) => () =>
+    httpClient.request({
+      method: "GET",
+      url: `http://${formatAddress(address)}/v1/status/leader`,
+      timeout: clockTimeout,
+      withoutProxy: true,
+      redirectsMax: 0,
+      responseBytesMax: 1024,
+    });
+  const port = self?.DebugConfig.HTTPPort ?? 8500;
+  const others = (await aliveMembers(agent)).filter((member) => isServer(member) && member.Addr !== self?.Member.Addr);
+  const silent = await Promise.all([
+    compare(self?.Config.NodeName ?? "the agent", () => agent.send("/v1/status/peers", { stale: "" })),
+    ...others.slice(0, probesAtOnceMax).map(({ Name, Addr }) => compare(Name, askWithoutToken({ host: Addr, port }))),
+  ]);
+  if (silent.flat().length > 0) report.notes.push(`No HTTP port told the time of ${listed(silent.flat())}. Run this there, too.`);
+}
+
+const certificateNames = {
+  cert: "The agent's certificate",
+  https_cert: "The agent's certificate for HTTPS",
+  ca: "The agent's CA",
+  https_ca: "The agent's CA for HTTPS",
+  connect_ca: "The root CA of the service mesh",
+};
+
+async function certificates(agent: AgentReader, report: Report): Promise<void> {
+  const [self, metrics] = await Promise.all([agent.self(), agent.read<Metrics>("/v1/agent/metrics")]);
+  if (!self || !metrics) return;
+  const all = certificatesOf(metrics, self.DebugConfig.AutoEncryptTLS === true);
+  if (all.length === 0 && (self.DebugConfig.TLS?.InternalRPC ?? self.DebugConfig).VerifyOutgoing)
+    report.notes.push("The agent does not report when its certificates expire.");
+  // The roots may need a leader, and the check of the quorum already tells if there is none.
+  const hasLeader = (await agent.read<string>("/v1/status/leader")) !== "";
+  type Roots = { readonly Roots: readonly { readonly Active: boolean; readonly NotAfter: string }[] | null };
+  const roots = self.DebugConfig.ConnectEnabled && hasLeader ? await agent.read<Roots>("/v1/connect/ca/roots") : undefined;
+  const root = roots?.Roots?.find(({ Active }) => Active);
+  if (root) all.push(rateCertificate("connect_ca", Date.parse(root.NotAfter) - agent.context.clock.wall()));
+  for (const { name, left, state } of all) {
+    const fix = name === "connect_ca" ? "Rotate it: consul connect ca set-config" : "Replace its files, and run consul reload.";
+    if (state === "expired") report.critical("certificates", `${certificateNames[name]} expired ${spanText(left)} ago.`, fix);
+    if (state === "expiring") report.warning("certificates", `${certificateNames[name]} expires in ${spanText(left)}.`, fix);
+  }
+}
+
+async function acl(agent: AgentReader, report: Report): Promise<void> {
+  const config = (await agent.self())?.DebugConfig;
+  const fix = 'Set acl { enabled = true default_policy = "deny" } on all agents, and give them tokens.';
+  if (config === undefined) return;
+  if (!config.ACLsEnabled) report.warning("acl", "ACLs are off, so anyone who reaches an agent can change everything.", fix);
+  else if ((config.ACLResolverSettings ?? config).ACLDefaultPolicy !== "deny")
+    report.warning("acl", "ACLs allow by default, so requests without a token can change keys and services.", fix);
+}
+
+async function tls(agent: AgentReader, report: Report): Promise<void> {
+  const self = await agent.self();
+  if (!self) return;
+  const { TLS, VerifyIncomingRPC, ...older } = self.DebugConfig;
+  const { VerifyOutgoing, VerifyIncoming } = TLS?.InternalRPC ?? older;
+  const fix = "Make certificates with consul tls init, and set verify_outgoing and, on servers, verify_incoming.";
+  if (!VerifyOutgoing) report.warning("tls", "TLS is off, so tokens and data cross the network unencrypted.", fix);
+  else if (self.Config.Server && !VerifyIncoming && !VerifyIncomingRPC)
+    report.warning("tls", "The server port accepts callers without a certificate.", fix);
+}
+
+async function gossip(agent: AgentReader, report: Report): Promise<void> {
+  const self = await agent.self();
+  if (!self || self.Stats.serf_lan?.encrypted === "true") return;
+  const fix = "Make a key with consul keygen, and set it as encrypt on all agents.";
+  report.warning("gossip", "Gossip is not encrypted, so anyone who reaches an agent can join.", fix);
+}
+
+async function memory(agent: AgentReader, report: Report): Promise<void> {
+  const metrics = await agent.read<Metrics>("/v1/agent/metrics");
+  if (!metrics) return;
+  const use = memoryUse(metrics);
+  if (use === undefined) return void report.notes.push("The agent reports no memory limit. Only a server of Proconsul has one.");
+  const problem = `The server's data takes ${Math.round(use.usedBytes / mebibyte)} of ${Math.round(use.limitBytes / mebibyte)} MiB`;
+  const fix = "Delete keys or deregister services, or give the servers more memory.";
+  if (use.state === "full") report.critical("memory", `${problem}, so as the leader it refuses writes that add data.`, fix);
+  if (use.state === "near-limit") report.warning("memory", `${problem}.`, fix);
+}
+
+async function backup(agent: AgentReader, report: Report): Promise<void> {
+  if ((await agent.read<string>("/v1/status/leader")) === "") return void report.notes.push("Backups need a leader.");
+  const schedule = await agent.read<SnapshotSchedule>("/v1/operator/snapshot-schedule");
+  if (schedule === null) report.notes.push("The agent does not report snapshots, so the age of the last backup is unknown.");
+  if (!schedule) return;
+  const { LastSuccess, LastError } = schedule;
+  const last = LastSuccess ? `The last good one is ${spanText(LastSuccess.AgeSeconds * 1000)} old.` : "None has succeeded.";
+  const state = backupState(schedule);
+  const fix = "Make sure that the leader can write to the path of snapshot_schedule. Its log has details.";
+  if (state === "off")
+    report.warning("backup", "No snapshots are scheduled.", "Set snapshot_schedule on the servers, or give -skip=backup.");
+  if (state === "pending") report.notes.push("The first scheduled snapshot is not saved yet.");
+  if (state === "failing" || state === "overdue")
+    report.warning("backup", `Scheduled snapshots are ${state}. ${last} ${shown(LastError)}`.trim(), fix);
+}

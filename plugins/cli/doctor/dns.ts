@@ -1,0 +1,77 @@
+/** Asks the agent's own DNS port, because only that shows what its token for DNS may read. */
+import { readFrame, writeFrame } from "../../../core/dns/frames.ts";
+import { encodeQuery, recordTypes, word } from "../../../core/dns/packets.ts";
+import { readMessage } from "../../../core/dns/read-message.ts";
+import { formatIp, parseUnmappedIp, splitHostPort } from "../../../core/go/ip.ts";
+import { type Address, parseAddress } from "../../../core/ports/net.ts";
+import { withTimeout } from "../../../core/time/with-timeout.ts";
+import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+import type { AgentReader } from "./reader.ts";
+
+export interface DnsAnswer {
+  /** Undefined if the instance is not in an answer that was too long to be whole. */
+  has(instance: { readonly node: string; readonly address: string; readonly port: number }): boolean | undefined;
+}
+
+const timeout: Millis = 5000;
+const [truncatedFlag, codeMask] = [0x0200, 0x000f];
+const [noError, noSuchName] = [0, 3];
+/** An agent may leave out records of a longer answer without marking it as truncated. */
+const wholeAnswerMax = 500;
+
+/** Rejects with the reason if the agent's DNS cannot be asked, or has an error. */
+export async function lookUpService(agent: AgentReader, name: string): Promise<DnsAnswer> {
+  const config = (await agent.self())?.DebugConfig;
+  if (config === undefined) throw new Error("its port is unknown without agent:read.");
+  const domain = (config.DNSDomain ?? "consul").replace(/\.$/, "");
+  const query = /^[\w-]+$/.test(name) ? encodeQuery(`${name}.service.${domain}`, recordTypes.SRV) : undefined;
+  if (query === undefined) throw new Error("the name of the service is no valid DNS label.");
+  const reply = await exchange(agent, dnsAddress(agent, config.DNSAddrs ?? []), query);
+  const flags = word(reply, 2);
+  if (![noError, noSuchName].includes(flags & codeMask)) throw new Error(`it answers with the error code ${flags & codeMask}.`);
+  const { answers, extras } = readMessage(reply);
+  const addresses = new Map(extras.flatMap((record) => (record.kind === "address" ? [[record.name, record.address]] : [])));
+  const isWhole = (flags & truncatedFlag) === 0 && answers.length < wholeAnswerMax;
+  return {
+    has({ node, address, port }) {
+      const ip = parseUnmappedIp(address);
+      const wanted = ip === undefined ? address.toLowerCase().replace(/\.$/, "") : formatIp(ip);
+      const isIt = (target: string) =>
+        target.includes(".node.")
+          ? target.startsWith(`${node.toLowerCase()}.node.`)
+          : [target, addresses.get(target)].includes(wanted);
+      return (
+        answers.some((record) => record.kind === "srv" && record.port === port && isIt(record.target)) ||
+        (isWhole ? false : undefined)
+      );
+    },
+  };
+}
+
+const isLoopback = (host: string): boolean => /^(?:127\.[\d.]+|::1|localhost|)$/.test(host);
+
+/** `listeners` are those of the agent, such as "tcp://127.0.0.1:8600". */
+function dnsAddress({ settings }: AgentReader, listeners: readonly string[]): Address {
+  const [listener] = listeners.flatMap((one) => (one.startsWith("tcp://") && parseAddress(one.slice("tcp://".length))) || []);
+  if (listener === undefined) throw new Error("the agent serves no DNS.");
+  const split = splitHostPort(settings.address);
+  const host = settings.socketPath !== undefined ? "" : "host" in split ? split.host : settings.address;
+  if (listener.host === "0.0.0.0" || listener.host === "::") return { host: host || "127.0.0.1", port: listener.port };
+  // This machine's loopback address would lead to another agent.
+  if (isLoopback(listener.host) && !isLoopback(host))
+    throw new Error("it listens on loopback only. Run this on the agent's machine.");
+  return listener;
+}
+
+async function exchange({ context: { streams, clock } }: AgentReader, to: Address, query: Bytes): Promise<Bytes> {
+  const stream = await streams.connect(to, { timeout });
+  try {
+    const asked = writeFrame(stream, query).then(() => readFrame({ stream, held: emptyBytes }));
+    const reply = await withTimeout(clock, timeout, asked);
+    if (reply === undefined) throw new Error("it closed the connection.");
+    return reply;
+  } finally {
+    stream.abort(new Error("The answer is complete"));
+  }
+}

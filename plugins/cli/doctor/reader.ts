@@ -1,0 +1,111 @@
+/**
+ * Reads from the agent for `consul doctor`. A read that is denied or fails becomes a finding, so a
+ * check that could not be made never counts as passed.
+ */
+import type { QueryParameters } from "../../../core/go/url.ts";
+import type { HttpClientResponse } from "../../../core/ports/http.ts";
+import { CancelSource } from "../../../core/time/cancel-source.ts";
+import { withTimeout } from "../../../core/time/with-timeout.ts";
+import { text } from "../../../core/types/bytes.ts";
+import { messageOf } from "../../../core/types/errors.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+import { type Api, unexpected } from "../api/api.ts";
+import type { ClientSettings } from "../client-settings.ts";
+import type { CliContext } from "../context.ts";
+import { type Report, shown } from "./report.ts";
+
+/** Longer than the 7 s for which an agent holds a request while it looks for a leader. */
+const requestTimeout: Millis = 15_000;
+const responseBytesMax = 256 * 1024 * 1024;
+
+/** The parts of /v1/agent/self that are used. Consul 1.12 moved the settings of TLS. */
+export interface Self {
+  readonly Config: { readonly NodeName: string; readonly Datacenter: string; readonly Server: boolean };
+  readonly Member: { readonly Addr: string };
+  readonly Stats: { readonly serf_lan?: { readonly encrypted?: string } };
+  readonly DebugConfig: {
+    readonly ACLsEnabled?: boolean;
+    readonly ACLDefaultPolicy?: string;
+    readonly ACLResolverSettings?: { readonly ACLDefaultPolicy?: string };
+    readonly AutoEncryptTLS?: boolean;
+    readonly ConnectEnabled?: boolean;
+    readonly DNSAddrs?: readonly string[] | null;
+    readonly DNSDomain?: string;
+    readonly DNSOnlyPassing?: boolean;
+    readonly HTTPPort?: number;
+    readonly VerifyIncoming?: boolean;
+    readonly VerifyIncomingRPC?: boolean;
+    readonly VerifyOutgoing?: boolean;
+    readonly TLS?: { readonly InternalRPC?: { readonly VerifyIncoming?: boolean; readonly VerifyOutgoing?: boolean } };
+  };
+}
+
+interface ReaderOptions {
+  readonly context: CliContext;
+  readonly settings: ClientSettings;
+  readonly api: Api;
+  readonly report: Report;
+}
+
+export class AgentReader {
+  readonly context: CliContext;
+  readonly settings: ClientSettings;
+  readonly #api: Api;
+  readonly #report: Report;
+  readonly #answers = new Map<string, Promise<unknown>>();
+  /** The paths whose answers say that ACLs have hidden a part. Consul 1.8 does not tell. */
+  readonly filtered = new Set<string>();
+
+  constructor({ context, settings, api, report }: ReaderOptions) {
+    this.context = context;
+    this.settings = settings;
+    this.#api = api;
+    this.#report = report;
+  }
+
+  /** Rejects unless an agent answers. The status is 500 at a client agent without servers. */
+  async connect(): Promise<void> {
+    const response = await this.send("/v1/status/leader");
+    if (response.status !== 200 && response.status !== 500) throw unexpected(response);
+  }
+
+  /** Resolves with any status, and rejects if there is no answer. */
+  send(path: string, query: QueryParameters = {}): Promise<HttpClientResponse> {
+    const cancel = new CancelSource();
+    const sent = this.#api.send({ method: "GET", path, query, cancel, responseBytesMax });
+    return withTimeout(this.context.clock, requestTimeout, sent).finally(() => cancel.abort());
+  }
+
+  /**
+   * Reads JSON, once for each path, and also without a leader. Null if the agent lacks the path.
+   * Undefined after a failure, which is then in the report.
+   */
+  read<Answer>(path: string, query: QueryParameters = { stale: "" }): Promise<Answer | null | undefined> {
+    const answer = this.#answers.get(path) ?? this.#read(path, query);
+    this.#answers.set(path, answer);
+    return answer as Promise<Answer | null | undefined>;
+  }
+
+  self(): Promise<Self | null | undefined> {
+    return this.read<Self>("/v1/agent/self");
+  }
+
+  async #read(path: string, query: QueryParameters): Promise<unknown> {
+    try {
+      const { status, headers, body } = await this.send(path, query);
+      if (headers["x-consul-results-filtered-by-acls"] === "true") this.filtered.add(path);
+      // Autopilot answers with 429 and the usual body if a server is not healthy.
+      if (status === 200 || (status === 429 && path.endsWith("/autopilot/health"))) return JSON.parse(text(body));
+      if (status === 404 || status === 501) return null;
+      if (status !== 403) throw new Error(text(body));
+      this.#report.warning("token", `The token may not read ${shown(path)}: ${shown(text(body))}`, needsToken);
+    } catch (error) {
+      const fix = "The checks that need it were not made. Fix the other problems, and see the agent's log: consul monitor";
+      this.#report.warning("api", `Cannot read ${shown(path)}: ${shown(messageOf(error))}`, fix);
+    }
+    return undefined;
+  }
+}
+
+export const needsToken =
+  "The checks that need it were not made. Give a token that reads all agents, nodes and services, and operator data.";

@@ -1,0 +1,73 @@
+/** The result of `consul doctor`, for people and as JSON. */
+import { oneLine } from "../../../core/types/one-line.ts";
+
+interface Finding {
+  /** The name of the check, as `-skip` takes it, or "service", "token" or "api". */
+  readonly Check: string;
+  /** "critical" if something does not work now, or one more failure stops the cluster. */
+  readonly Severity: "critical" | "warning";
+  readonly Problem: string;
+  readonly Fix: string;
+}
+
+export interface InstanceReport {
+  readonly ID: string;
+  readonly Node: string;
+  /** Whether the agent's DNS returns it. Null if that could not be asked. */
+  readonly DNS: boolean | null;
+  /** Whether a health query with `?passing` returns it. */
+  readonly Passing: boolean;
+  readonly Reasons: readonly string[];
+}
+
+export class Report {
+  readonly findings: Finding[] = [];
+  /** The limits of this run, such as something that the agent does not report. */
+  readonly notes: string[] = [];
+  instances: readonly InstanceReport[] | undefined;
+
+  critical(Check: string, Problem: string, Fix: string): void {
+    this.findings.push({ Check, Severity: "critical", Problem, Fix });
+  }
+
+  warning(Check: string, Problem: string, Fix: string): void {
+    this.findings.push({ Check, Severity: "warning", Problem, Fix });
+  }
+}
+
+const textLengthMax = 200;
+const namesMax = 5;
+
+/** Makes a name or an output from the cluster fit for a terminal. */
+export const shown = (text: string): string => oneLine(text, textLengthMax);
+
+/** "a, b, c, d, e and 3 more" */
+export function listed(names: readonly string[]): string {
+  const first = names.toSorted().slice(0, namesMax).map(shown).join(", ");
+  return names.length > namesMax ? `${first} and ${names.length - namesMax} more` : first;
+}
+
+/** "40 s", "47 min", "8 h", "3 days" */
+export function spanText(millis: number): string {
+  const seconds = Math.round(Math.abs(millis) / 1000);
+  if (seconds < 120) return `${seconds} s`;
+  if (seconds < 7200) return `${Math.floor(seconds / 60)} min`;
+  return seconds < 172_800 ? `${Math.floor(seconds / 3600)} h` : `${Math.floor(seconds / 86_400)} days`;
+}
+
+export function formatReport({ findings, notes, instances }: Report, format: "pretty" | "json"): string {
+  const Findings = findings.toSorted((a, b) => a.Severity.localeCompare(b.Severity) || a.Check.localeCompare(b.Check));
+  const Notes = notes.toSorted();
+  if (format === "json") return JSON.stringify({ Findings, Instances: instances, Notes }, null, 2);
+  const answer = (isReturned: boolean | null) => (isReturned === null ? "unknown" : isReturned ? "yes" : "no");
+  const paragraphs = [
+    (instances ?? []).flatMap(({ ID, Node, DNS, Passing, Reasons }) => [
+      `${shown(ID)} on ${shown(Node)}: DNS ${answer(DNS)}, passing ${answer(Passing)}`,
+      ...Reasons.map((reason) => `  ${reason}`),
+    ]),
+    ...Findings.map(({ Check, Severity, Problem, Fix }) => [`${Severity.toUpperCase()} (${Check}): ${Problem}`, `  ${Fix}`]),
+    Notes.map((note) => `Note: ${note}`),
+    [Findings.length === 0 ? "No problems found." : `${Findings.length} problem${Findings.length === 1 ? "" : "s"} found.`],
+  ];
+  return paragraphs.flatMap((lines) => (lines.length === 0 ? [] : lines.join("\n"))).join("\n\n");
+}

@@ -1,0 +1,149 @@
+/** Says for each instance of a service why DNS and health queries do or do not return it. */
+import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
+import { text } from "../../../core/types/bytes.ts";
+import { messageOf } from "../../../core/types/errors.ts";
+import { type CheckStatus, checkState, instanceState, serviceState } from "../../ui/extension.ts";
+import { type DnsAnswer, lookUpService } from "./dns.ts";
+import type { AgentReader, Self } from "./reader.ts";
+import { type InstanceReport, listed, type Report, shown } from "./report.ts";
+
+interface Check extends CheckStatus {
+  readonly ServiceID: string;
+  readonly Notes: string;
+}
+
+interface Row {
+  readonly Node: { readonly Node: string; readonly Address: string };
+  readonly Service: { readonly ID: string; readonly Address: string; readonly Port?: number };
+  readonly Checks: readonly Check[];
+}
+
+/** The agents of so many instances are asked for their own view of the checks. */
+const ownersMax = 64;
+const ownersAtOnceMax = 16;
+const checksComparedMax = 4;
+
+const syncFix =
+  "Give the service a token with service:write, and its agent one with node:write. That agent's log has the error: consul monitor";
+
+export async function explainService(agent: AgentReader, report: Report, name: string): Promise<void> {
+  const path = `/v1/health/service/${name}`;
+  const [self, rows, local] = await Promise.all([
+    agent.self(),
+    agent.read<Row[]>(path),
+    agent.read<Record<string, { ID: string; Service: string }>>("/v1/agent/services"),
+  ]);
+  if (rows === null) report.critical("api", "The agent does not answer health queries.", "Check -http-addr.");
+  if (!rows) return;
+  const dns = await lookUpService(agent, name).catch((error: unknown) => {
+    report.notes.push(`DNS was not checked: ${shown(messageOf(error))}`);
+    return undefined;
+  });
+  const lags = await mapConcurrently(rows.slice(0, ownersMax), ownersAtOnceMax, (row) => unsyncedChecks(agent, row, self));
+  if (rows.length > ownersMax)
+    report.notes.push(`Only ${ownersMax} of ${rows.length} instances were compared with their agents.`);
+  const registered = rows.map((row, at) => explainInstance(row, { dns, self, unsynced: lags[at] ?? [] }));
+  const here = self?.Config.NodeName ?? "";
+  const isInCatalog = (id: string) => rows.some(({ Node, Service }) => Service.ID === id && (!self || Node.Node === here));
+  const missing = Object.values(local ?? {})
+    .filter(({ ID, Service }) => Service.toLowerCase() === name.toLowerCase() && !isInCatalog(ID))
+    .map(({ ID }): InstanceReport => {
+      const Reasons = ["It is registered at this agent, but the catalog does not show it."];
+      return { ID, Node: here || "this agent", DNS: agent.filtered.has(path) ? null : false, Passing: false, Reasons };
+    });
+  report.instances = [...registered, ...missing];
+
+  const names = (all: readonly InstanceReport[]) => listed(all.map(({ ID, Node }) => `${ID} on ${Node}`));
+  const unsynced = [...missing, ...registered.filter((_, at) => lags[at]?.length)];
+  if (unsynced.length > 0) report.critical("service", `The catalog is behind the agent of ${names(unsynced)}.`, syncFix);
+  const hidden = registered.filter(({ Passing, DNS }) => Passing && DNS === false);
+  if (hidden.length > 0)
+    report.critical(
+      "service",
+      `DNS leaves out the passing ${names(hidden)}.`,
+      self?.DebugConfig.ACLsEnabled ? dnsTokenFix : addressFix,
+    );
+  if (agent.filtered.has(path)) report.warning("token", "ACLs hide instances from this token.", readFix);
+  if (report.instances.length === 0) return reportAbsence(report, name, self);
+  const states = rows.map(({ Checks }) => instanceState(Checks.map((check) => checkState(check))));
+  const state = serviceState((wanted) => states.filter((one) => one === wanted).length);
+  const passing = registered.filter(({ Passing }) => Passing).length;
+  if (state === "ok") return;
+  const problem = `${shown(name)} ${stateTexts[state]}: ${passing} of ${rows.length} instances pass all checks.`;
+  const fix = "Fix the checks above, or wait for their first run. End maintenance with consul maint -disable.";
+  report[states.includes("ok") || states.includes("warn") ? "warning" : "critical"]("service", problem, fix);
+}
+
+const stateTexts = {
+  down: "is down",
+  degraded: "is degraded",
+  warn: "has warnings",
+  starting: "is starting",
+  maint: "is in maintenance",
+};
+const readFix = "A token needs service:read for the service, and node:read for the node of each instance.";
+const dnsTokenFix = `DNS uses acl.tokens.dns, or else the agent's default token. ${readFix}`;
+const addressFix = "Give each instance or its node an address that DNS can return.";
+
+function reportAbsence(report: Report, name: string, self: Self | null | undefined): void {
+  const mayBeHidden = self?.DebugConfig.ACLsEnabled !== false;
+  const problem = `The catalog has no instance of ${shown(name)}${mayBeHidden ? " that this token may read" : ""}.`;
+  const fix = "Check the name with consul catalog services. If an agent has registered it, run this command at that agent.";
+  report.critical("service", problem, mayBeHidden ? `${fix} ${readFix}` : fix);
+}
+
+interface Evidence {
+  readonly dns: DnsAnswer | undefined;
+  readonly self: Self | null | undefined;
+  readonly unsynced: readonly string[];
+}
+
+function explainInstance({ Node, Service, Checks }: Row, { dns, self, unsynced }: Evidence): InstanceReport {
+  const reasons = [...Checks.flatMap((check) => reasonOf(check) ?? []), ...unsynced];
+  const Passing = Checks.every(({ Status }) => Status === "passing");
+  const onlyWarns = !Passing && Checks.every(({ Status }) => Status !== "critical");
+  const isOnlyPassing = self?.DebugConfig.DNSOnlyPassing === true;
+  const isEligible = Passing || (onlyWarns && !isOnlyPassing);
+  // Another instance may have the same address and port, so a record alone proves nothing.
+  const DNS = isEligible
+    ? (dns?.has({ node: Node.Node, address: Service.Address || Node.Address, port: Service.Port ?? 0 }) ?? null)
+    : false;
+  if (onlyWarns)
+    reasons.push(isOnlyPassing ? "dns_config.only_passing leaves out warnings." : "DNS accepts warnings, but ?passing does not.");
+  if (isEligible && DNS === false)
+    reasons.push(self?.DebugConfig.ACLsEnabled ? "The agent's token for DNS may not read it." : "DNS has no record for it.");
+  if (reasons.length === 0)
+    reasons.push(Checks.length === 0 ? "It has no checks, so it always counts as healthy." : "All its checks pass.");
+  return { ID: Service.ID, Node: Node.Node, DNS, Passing, Reasons: reasons };
+}
+
+function reasonOf(check: Check): string | undefined {
+  const { CheckID, ServiceID, Notes, Output } = check;
+  const subject = `The ${ServiceID === "" ? "node's " : ""}check ${shown(CheckID)}`;
+  const state = checkState(check);
+  if (state === "ok") return undefined;
+  if (state === "maint") return `${ServiceID === "" ? "Its node" : "It"} is in maintenance: ${shown(Notes)}`;
+  if (state === "starting") return `${subject} has reported no result yet.`;
+  if (CheckID === "serfHealth") return "Its node has failed: the agent does not answer gossip.";
+  return `${subject} ${state === "warn" ? "warns" : "is critical"}${Output === "" ? "." : `: ${shown(Output)}`}`;
+}
+
+/**
+ * Names the checks whose status at their agent differs from that in the catalog. Consul answers
+ * only for the agent that is asked, and Proconsul also for others.
+ */
+async function unsyncedChecks(agent: AgentReader, { Node, Checks }: Row, self: Self | null | undefined): Promise<string[]> {
+  if (!Checks.some(({ CheckID, Status }) => CheckID === "serfHealth" && Status === "passing")) return [];
+  const atAgent = async (id: string): Promise<string | undefined> => {
+    if (Node.Node === self?.Config.NodeName) return (await agent.read<Record<string, Check>>("/v1/agent/checks"))?.[id]?.Status;
+    const { status, body } = await agent.send(`/v1/agent/on/${Node.Node}/check/runs/${id}`);
+    return status === 200 ? JSON.parse(text(body)).Status : undefined;
+  };
+  const differences: string[] = [];
+  for (const { CheckID, Status } of Checks.filter(({ Type }) => Type).slice(0, checksComparedMax)) {
+    const own = await atAgent(CheckID).catch(() => undefined);
+    if (own !== undefined && own !== Status)
+      differences.push(`Its agent has the check ${shown(CheckID)} as ${shown(own)}, but the catalog as ${shown(Status)}.`);
+  }
+  return differences;
+}

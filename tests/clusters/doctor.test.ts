@@ -1,0 +1,220 @@
+/** `consul doctor` finds each condition that docs/guides/doctor.md lists, on live agents. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { TestContext } from "node:test";
+import { managementSecret } from "../support/acl.ts";
+import { Group } from "../support/group.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { findPeer } from "../support/peer.ts";
+import { consulPath, freePorts, RunningAgent, run, type StartOptions, temporaryFolder } from "../support/program.ts";
+import { secureCluster } from "../support/secure-cluster.ts";
+import { insist } from "../support/wait-limit.ts";
+
+const peer = findPeer("consul");
+const withConsul = "missing" in peer ? { skip: peer.missing } : {};
+const realConsul = {
+  command: "path" in peer ? peer.path : "",
+  args: ["-dev", "-hcl=ports { grpc = -1 } disable_update_check = true"],
+};
+const insecure = "-skip=acl,tls,gossip,backup";
+const root = `-token=${managementSecret}`;
+const acls = (policy: string) =>
+  `-hcl=acl { enabled = true default_policy = "${policy}" tokens { initial_management = "${managementSecret}" agent = "${managementSecret}" } }`;
+
+async function start(test: TestContext, options: StartOptions = {}): Promise<RunningAgent> {
+  const agent = await RunningAgent.start(options);
+  test.after(() => agent.stop());
+  return agent;
+}
+
+/** Repeats the command until its output matches all patterns, and returns that run. */
+function finds(agent: RunningAgent, args: readonly string[], ...patterns: RegExp[]) {
+  return insist(
+    () => agent.consul(["doctor", ...args]),
+    ({ stdout }) => patterns.every((pattern) => pattern.test(stdout)),
+  );
+}
+
+async function put(agent: RunningAgent, path: string, body: unknown = "", token = managementSecret) {
+  const answer = await agent.request("PUT", `/v1/${path}`, JSON.stringify(body), { "X-Consul-Token": token });
+  assert.equal(answer.status, 200, answer.body);
+  return JSON.parse(answer.body || "null");
+}
+
+describe("consul doctor", () => {
+  it("has no finding for a healthy cluster, and tells when a token sees too little or backups fail", async (test) => {
+    const { servers, folder, createToken, start } = await secureCluster(test, 3);
+    const token = `-token=${await createToken({ Policies: [{ Name: "builtin/global-read-only" }] })}`;
+    const [first] = servers as [RunningAgent];
+    await finds(first, [token], /WARNING \(backup\): No snapshots are scheduled/, /^1 problem found/m);
+    const restartWith = async (path: string) => {
+      for (const [at, server] of servers.entries()) {
+        server.signal("SIGKILL");
+        await server.ended();
+        const schedule = `-hcl=snapshot_schedule { interval = "1m" retain = 2 path = "${path}" }`;
+        servers[at] = await start(at + 1, join(folder, `s${at + 1}`), ["-config-dir=.", schedule], /running/);
+      }
+    };
+    const target = join(temporaryFolder(), "snapshots");
+    writeFileSync(target, "a file in the place of the folder");
+    await restartWith(target);
+    await finds(first, [token], /WARNING \(backup\): Scheduled snapshots are failing. None has succeeded/);
+    await restartWith(temporaryFolder());
+    assert.equal((await finds(first, [token], /^No problems found/m)).code, 0);
+    assert.equal((await finds(first, [], /WARNING \(token\): The token may not read \/v1\/agent\/self/)).code, 2);
+  });
+
+  it("finds a failed server, and then a lost quorum", async (test) => {
+    const group = await Group.start();
+    test.after(() => group.stop());
+    const { agent } = group.servers[0]!;
+    await group.kill(group.servers[2]!);
+    await finds(
+      agent,
+      [insecure],
+      /CRITICAL \(quorum\): The cluster cannot lose another server.*Failed: s2/,
+      /Members have failed: s2/,
+    );
+    await group.kill(group.servers[1]!);
+    await finds(agent, [insecure], /CRITICAL \(quorum\): The cluster has no leader.* 1 of 3 voters .*Failed: s1, s2/);
+  });
+
+  it("finds ACLs, TLS and gossip encryption off, and prints JSON", async (test) => {
+    const agent = await start(test);
+    const { code, stdout } = await finds(agent, ["-format=json"], /^(?!.*"(?:quorum|api)")/s);
+    const { Findings } = JSON.parse(stdout);
+    assert.deepEqual([code, Findings.map(({ Check }: { Check: string }) => Check)], [2, ["acl", "backup", "gossip", "tls"]]);
+    assert.deepEqual(Object.keys(Findings[0]), ["Check", "Severity", "Problem", "Fix"]);
+    assert.equal((await finds(agent, [insecure], /There is one server/)).code, 0);
+  });
+
+  it("finds closed ports, a wrong clock, an old certificate, and ACLs that allow by default", async (test) => {
+    const cwd = temporaryFolder();
+    await run(consulPath, ["tls", "ca", "create"], { cwd });
+    await run(consulPath, ["tls", "cert", "create", "-server", "-days=10"], { cwd });
+    writeFileSync(join(cwd, "clock.cjs"), "const { now } = Date; Date.now = () => now() + 600_000;");
+    const files =
+      'ca_file = "consul-agent-ca.pem" cert_file = "dc1-server-consul-0.pem" key_file = "dc1-server-consul-0-key.pem"';
+    const agent = await start(test, {
+      args: ["-dev", "-node=odd", "-advertise=127.0.0.2", acls("allow"), `-hcl=${files} verify_outgoing = true`],
+      env: { CONSUL_RUNTIME: "node", NODE_OPTIONS: `--require ${join(cwd, "clock.cjs")}` },
+      cwd,
+    });
+    await finds(
+      agent,
+      [root],
+      /cannot connect to the gossip port 127.0.0.2:\d+ of odd, the server port 127.0.0.2:\d+ of odd/,
+      /The clock of odd is (9|10) min ahead of this machine's/,
+      /The agent's certificate expires in 9 days/,
+      /ACLs allow by default/,
+      /The server port accepts callers without a certificate/,
+    );
+  });
+
+  it("finds a server whose memory is full", async (test) => {
+    const agent = await start(test, { args: ["-dev", "-log-level=info"], env: { CONSUL_MEMORY_MIB: "200" } });
+    for (let key = 0; (await agent.request("PUT", `/v1/kv/k${key}`, "x".repeat(400_000))).status === 200; key++)
+      assert.ok(key < 1000);
+    await finds(agent, [insecure], /\(memory\): The server's data takes \d+ of \d+ MiB/);
+  });
+
+  it("checks a real Consul, and finds mixed releases", withConsul, async (test) => {
+    const server = await start(test, realConsul);
+    assert.equal(
+      (await finds(server, ["-skip=acl,tls,gossip"], /^No problems/m, /no memory limit/, /last backup is unknown/)).code,
+      0,
+    );
+    await finds(server, [], /ACLs are off/, /TLS is off/, /Gossip is not encrypted/);
+    const args = [
+      "-node=ours",
+      "-bind=127.0.0.1",
+      `-data-dir=${temporaryFolder()}`,
+      `-retry-join=127.0.0.1:${server.ports.serfLan}`,
+    ];
+    const client = await start(test, { args, ready: /running/ });
+    await finds(
+      client,
+      ["-skip=acl,tls,gossip"],
+      /different releases: Consul 1\.8\.7 \(.*\); Proconsul [\d.]+ \(ours\)/,
+      /^1 problem/m,
+    );
+  });
+
+  it("finds a client agent without servers", async (test) => {
+    const agent = await start(test, { args: ["-bind=127.0.0.1", `-data-dir=${temporaryFolder()}`], ready: /running/ });
+    await finds(agent, [insecure], /CRITICAL \(quorum\): The agent knows no server that is alive/);
+  });
+
+  it("exits with 1 without an agent, and for a check that does not exist", async () => {
+    const address = `-http-addr=127.0.0.1:${(await freePorts(1))[0]}`;
+    for (const [args, message] of [
+      [[address], /No agent answers/],
+      [["-skip=acls"], /"acls" is not one of/],
+    ] as const) {
+      const { code, stderr } = await run(consulPath, ["doctor", ...args]);
+      assert.deepEqual([code, message.test(stderr)], [1, true], stderr);
+    }
+  });
+});
+
+describe("consul doctor SERVICE", () => {
+  const register = (agent: RunningAgent, ID: string, Port: number, Status?: string, token?: string) =>
+    put(agent, "agent/service/register", { ID, Name: "web", Port, Check: { TTL: "1h", Status } }, token);
+
+  for (const [name, options, skip] of [
+    ["Proconsul", {}, {}],
+    ["Consul", realConsul, withConsul],
+  ] as const)
+    it(`names the check or the maintenance that keeps an instance out of ${name}'s answers`, skip, async (test) => {
+      const agent = await start(test, options);
+      await finds(agent, ["web"], /The catalog has no instance of web\./);
+      await register(agent, "fine", 1, "passing");
+      assert.equal((await finds(agent, ["web"], /^fine on .*: DNS yes, passing yes\n {2}All its checks pass/m)).code, 0);
+      for (const [at, id] of ["failing", "warning", "resting"].entries()) await register(agent, id, 2 + at, "passing");
+      await register(agent, "new", 5);
+      await put(agent, "agent/check/update/service:failing", { Status: "critical", Output: "disk \u001b[2Jfull" });
+      await put(agent, "agent/check/warn/service:warning");
+      await put(agent, "agent/service/maintenance/resting?enable=true&reason=upgrade");
+      const { code } = await finds(
+        agent,
+        ["web"],
+        /^failing on .*: DNS no, passing no\n {2}The check service:failing is critical: disk \[2Jfull$/m,
+        /^warning on .*: DNS yes, passing no\n.*warns\.\n {2}DNS accepts warnings/m,
+        /^resting on .*: DNS no, passing no\n {2}It is in maintenance: upgrade$/m,
+        /^new on .*: DNS no, passing no\n.*no result yet/m,
+        /WARNING \(service\): web is degraded: 1 of 5/,
+      );
+      assert.equal(code, 2);
+    });
+
+  it("names the token for DNS, a failed sync at any agent, and a failed node", async (test) => {
+    const server = await start(test, { args: ["-dev", "-node=server", acls("deny")] });
+    const args = ["-node=app", "-bind=127.0.0.1", `-data-dir=${temporaryFolder()}`, acls("deny")];
+    const client = await start(test, {
+      args: [...args, `-retry-join=127.0.0.1:${server.ports.serfLan}`],
+      ready: /Synced node info/,
+    });
+    const { SecretID, AccessorID } = await put(server, "acl/token", { ServiceIdentities: [{ ServiceName: "web" }] });
+    await register(client, "web-1", 1, "passing", SecretID);
+    await finds(server, ["web", root], /web-1 on app: DNS no, passing yes\n {2}The agent's token for DNS/, /acl\.tokens\.dns/);
+    await finds(server, ["web"], /no instance of web that this token may read/);
+    await put(server, "agent/token/dns", { Token: managementSecret });
+    assert.equal((await finds(server, ["web", root], /DNS yes/)).code, 0);
+
+    // The client agent still knows the token, but the servers refuse it.
+    await server.request("DELETE", `/v1/acl/token/${AccessorID}`, "", { "X-Consul-Token": managementSecret });
+    await register(client, "web-2", 2, "passing", SecretID);
+    await finds(
+      client,
+      ["web", root],
+      /web-2 on app: DNS no, passing no\n.*the catalog does not show it/,
+      /The catalog is behind/,
+    );
+    await put(client, "agent/check/fail/service:web-1");
+    await finds(server, ["web", root], /service:web-1 is critical/);
+    await put(client, "agent/check/pass/service:web-1");
+    await finds(server, ["web", root], /Its agent has the check service:web-1 as passing, but the catalog as critical/);
+    client.signal("SIGKILL");
+    await finds(server, ["web", root], /Its node has failed/, /CRITICAL \(service\): web is down/);
+  });
+});
