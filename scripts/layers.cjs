@@ -5,7 +5,18 @@
 // and from earlier rows, so there are no cycles between parts. A new folder needs an entry here.
 
 /** These plugins can be deleted, and use only the public interface. */
-const optional = ["acl", "connect", "prepared-queries", "join-codes", "repair", "grpc", "exec", "telemetry", "snapshot-schedule"];
+const optional = [
+  "acl",
+  "connect",
+  "prepared-queries",
+  "join-codes",
+  "repair",
+  "follow",
+  "grpc",
+  "exec",
+  "telemetry",
+  "snapshot-schedule",
+];
 
 const layers = {
   base: [

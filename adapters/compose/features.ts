@@ -5,21 +5,26 @@
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import { aclPlugin } from "../../plugins/acl/plugin.ts";
 import { connectApi, connectPlugin } from "../../plugins/connect/plugin.ts";
+import { followPlugin } from "../../plugins/follow/plugin.ts";
 import { joinCodesPlugin } from "../../plugins/join-codes/plugin.ts";
 import { preparedQueriesPlugin } from "../../plugins/prepared-queries/plugin.ts";
 import { repairPlugin } from "../../plugins/repair/plugin.ts";
 
 export { aclPlugin };
 export { connectApi, connectPlugin };
+export { followPlugin };
 export { joinCodesPlugin };
 export { preparedQueriesPlugin };
 export { repairPlugin };
+/** The web UI. It is not among `features`, because it is larger than all of them. */
+export { uiPlugin } from "../../plugins/ui/plugin.ts";
 
 /** All of them, in the order in which their leader routines run. */
 // biome-ignore format: one line for each plugin
 export const features: readonly AnyPlugin[] = [
   aclPlugin,
   connectPlugin,
+  followPlugin,
   joinCodesPlugin,
   preparedQueriesPlugin,
   repairPlugin,

@@ -19,6 +19,7 @@ import { readToken } from "../../plugins/http/query.ts";
 import { createEmbeddedAgent } from "../compose/embed.ts";
 import { override, tokens } from "../compose/tokens.ts";
 import { createClock } from "../web/clock.ts";
+import { fetchClient } from "../web/http-client.ts";
 import { createRuntime } from "../web/runtime.ts";
 import { uncompressed } from "../web/uncompressed.ts";
 import type { ObjectState } from "./platform.ts";
@@ -38,6 +39,9 @@ export interface ConsulOptions {
 
 const rendezvousPath = "/rendezvous";
 
+/** The agent decodes a path before it resolves "..", so no spelling of that may pass. */
+const isUiPath = (path: string): boolean => /^\/ui(?:\/|$)/.test(path) && !/(?:\/|%2f)(?:\.|%2e){2}(?:\/|%2f|$)/i.test(path);
+
 /**
  * Passes a Worker's request on to the object. Only the Worker sees the path as it was sent: the
  * object's `fetch` would turn "/v1/kv/x/../a" into a request about the key "a".
@@ -53,19 +57,21 @@ export class Consul {
   readonly #state: ObjectState;
   readonly #variables: ConsulVariables;
   readonly #agent: OnDemandAgent;
+  readonly #hasUi: boolean;
   #rendezvous: Promise<Rendezvous> | undefined;
 
   constructor(state: ObjectState, variables: ConsulVariables, { plugins = [], idleTime = 30_000 }: ConsulOptions = {}) {
     this.#state = state;
     this.#variables = variables;
+    this.#hasUi = plugins.some(({ name }) => name === "ui");
     const alarms = new SqlAlarms(state.storage);
     const openCells = async () => sqlCells(state.storage);
     const start = () =>
       createEmbeddedAgent(
         {
-          createRuntime: (logging) => createRuntime({ ...logging, openCells }),
+          createRuntime: (logging) => ({ ...createRuntime({ ...logging, openCells }), httpClient: fetchClient(createClock()) }),
           overrides: [override(tokens.port("alarms"), () => alarms)],
-          settings: agentDefaults,
+          settings: { ...agentDefaults, ui: this.#hasUi },
           plugins: [httpPlugin],
         },
         { listen: "none", dataDir: "durable-object", config: configOf(variables), plugins, log: (line) => console.log(line) },
@@ -80,7 +86,10 @@ export class Consul {
       const url = new URL(request.url);
       if (url.pathname.startsWith(`${rendezvousPath}/`)) return await this.#meet(request, token);
       const given = readToken({ query: url.searchParams, header: (name) => request.headers.get(name) ?? undefined });
-      if (await matchesHash(given ?? "", await hashOf(token))) return await this.#agent.fetch(request);
+      if (await matchesHash(given ?? "", await hashOf(token))) return await this.#serve(request, url);
+      // A browser cannot send the token for a page. The UI's files hold no data, and ask for it.
+      if (this.#hasUi && request.method === "GET" && isUiPath(url.pathname))
+        return await this.#agent.fetch(request).catch(() => new Response("The agent cannot start", { status: 500 }));
       return new Response("Permission denied: send this Consul's token as X-Consul-Token", { status: 403 });
     } catch (error) {
       if (!(error instanceof AgentError)) throw error;
@@ -91,6 +100,14 @@ export class Consul {
   /** The platform calls this when something is due, and again if it rejects. */
   alarm(): Promise<void> {
     return this.#agent.onAlarm();
+  }
+
+  /** The UI signs in by reading its token, of which an agent without ACLs knows nothing. */
+  async #serve(request: Request, { pathname }: URL): Promise<Response> {
+    const response = await this.#agent.fetch(request);
+    if (!this.#hasUi || pathname !== "/v1/acl/token/self" || ![401, 501].includes(response.status)) return response;
+    await response.body?.cancel();
+    return Response.json({ AccessorID: "00000000-0000-0000-0000-000000000000", Description: "CONSUL_HTTP_TOKEN" });
   }
 
   async #meet(request: Request, adminToken: string): Promise<Response> {

@@ -2,6 +2,8 @@
 import { AgentError } from "../../core/types/errors.ts";
 import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent } from "../compose/embed.ts";
 import type { OpenCells } from "./cells.ts";
+import { createClock } from "./clock.ts";
+import { fetchClient } from "./http-client.ts";
 import { openIndexedDb } from "./indexed-db.ts";
 import { createRuntime } from "./runtime.ts";
 import { uncompressed } from "./uncompressed.ts";
@@ -30,7 +32,7 @@ export async function createAgent({ openCells = platformCells, ...options }: Cre
     refuse("Cannot listen or join: browsers and edge runtimes have no sockets. Ask the agent with agent.fetch");
   return createEmbeddedAgent(
     {
-      createRuntime: (logging) => createRuntime({ ...logging, openCells }),
+      createRuntime: (logging) => ({ ...createRuntime({ ...logging, openCells }), httpClient: fetchClient(createClock()) }),
       plugins: [...features, httpPlugin, uiPlugin],
     },
     { ...options, listen: "none" },

@@ -39,6 +39,7 @@ const config :Workerd.Config = (
   sockets = [(name = "http", address = "127.0.0.1:0", http = (), service = "main")],
   services = [
     (name = "disk", disk = (path = ".", writable = true)),
+    (name = "internet", network = (allow = ["local"])),
     (name = "main", worker = (
       compatibilityDate = "${compatibilityDate}",
       modules = [${modules}],

@@ -184,7 +184,11 @@ export class ChecksMachine implements Machine<CheckInput> {
     const { plan, criticalSince } = entry;
     const expires = plan.kind === "ttl" && entry.heapAt >= 0 ? entry.at : undefined;
     const due = Math.min(expires ?? Infinity, (criticalSince ?? Infinity) + plan.reapAfter + reapInterval);
-    return { expires, criticalSince, due: due === Infinity ? undefined : due };
+    if (plan.kind !== "http") return { expires, criticalSince, due: due === Infinity ? undefined : due };
+    // Requests wait for an alarm that is due, so a run that has begun moves it at once.
+    const nextRun = entry.run === 0 ? entry.at : entry.at + plan.timeout + plan.interval;
+    const counts = { successes: entry.successes, failures: entry.failures };
+    return { expires, criticalSince, due: Math.min(due, nextRun), nextRun, counts };
   }
 
   step(now: Millis, input: CheckInput): void {
@@ -393,6 +397,10 @@ export class ChecksMachine implements Machine<CheckInput> {
     this.#results.push({ id, status: persistedStatus.status, output: persistedStatus.output, cause: "update" });
     entry.criticalSince = criticalSince ?? (expires !== undefined && expires <= now ? expires : undefined);
     this.#reapAt = now;
+    if (entry.plan.kind === "http" && entry.run === 0 && persistedStatus.nextRun !== undefined) {
+      Object.assign(entry, persistedStatus.counts);
+      this.#schedule(entry, Math.max(now, Math.min(persistedStatus.nextRun, now + entry.plan.interval)));
+    }
     if (entry.plan.kind !== "ttl") return;
     if (expires === undefined) this.#due.remove(entry);
     else this.#schedule(entry, Math.min(expires, now + entry.plan.ttl));

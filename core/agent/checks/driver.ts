@@ -293,6 +293,7 @@ export class ChecksDriver {
       this.#demands.end(run.id, outcome.output);
       return;
     }
+    this.#keep(run.id);
     const cancel = new CancelSource();
     this.#cancels.set(run.run, { id: run.id, cancel });
     const overdue = this.#options.clock.after(run.timeout + dyingTime, () => {
@@ -305,7 +306,9 @@ export class ChecksDriver {
       overdue.cancel();
       this.#cancels.delete(run.run);
       this.#feed({ kind: "finished", run: run.run, outcome });
-      if (!cancel.aborted) this.#demands.end(run.id, outcome.output);
+      if (cancel.aborted) return;
+      this.#keep(run.id);
+      this.#demands.end(run.id, outcome.output);
     });
   }
 

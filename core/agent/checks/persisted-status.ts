@@ -9,6 +9,9 @@ export interface CheckTimes {
   readonly criticalSince: Millis | undefined;
   /** By this time the check has expired or its service is reaped, unless a result comes first. */
   readonly due: Millis | undefined;
+  /** For an HTTP check: its next run, and the equal results in a row that its thresholds count. */
+  readonly nextRun?: Millis | undefined;
+  readonly counts?: { readonly successes: number; readonly failures: number };
 }
 
 export interface PersistedStatus extends CheckTimes {
@@ -49,6 +52,7 @@ function shifted(persistedStatus: PersistedStatus, by: Millis): PersistedStatus 
     ...persistedStatus,
     expires: shift(persistedStatus.expires),
     criticalSince: shift(persistedStatus.criticalSince),
+    nextRun: shift(persistedStatus.nextRun),
     due: shift(persistedStatus.due),
   };
 }

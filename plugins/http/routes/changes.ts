@@ -14,6 +14,7 @@ import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import type { LogIndex } from "../../../core/types/ids.ts";
 import type { Steps } from "../../../core/types/steps.ts";
 import { localTime, utc } from "../../../core/types/time-zone.ts";
+import { callerOf } from "../access.ts";
 import { changeJson } from "../change-shapes.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
@@ -113,11 +114,19 @@ async function list({ agent }: ApiContext, request: HttpRequest, asked: Asked, s
     render: (items) => batchOf(items, (changes) => listBody(changes, { write: changeJson }, pretty)),
   };
   const blocks = request.query.has("index") || request.query.has("wait");
+  // The read reports the errors of the token. Without ACLs, the digest is empty.
+  const permissions = () =>
+    callerOf(agent, request).then(
+      ({ authorizer }) => authorizer.id || "all",
+      () => "changed",
+    );
+  const before = await permissions();
   const answer = await readChanges(reader, start, blocks ? parseWait(request.query.get("wait")) : undefined);
+  const digest = before === (await permissions()) ? before : "changed";
   const { rendered } = answer;
   return {
     status: 200,
-    headers: [...jsonHeaders, "Vary", "Accept-Encoding", ...headersOf(answer)],
+    headers: [...jsonHeaders, "Vary", "Accept-Encoding", ...headersOf(answer), "X-Consul-Permissions", digest],
     body: rendered.body,
     rendered,
   };

@@ -121,6 +121,7 @@ export const eventTopic: Topic = {
         query("state", boolean, "`false` leaves out the current records after a reset."),
         ...[reading, wait, indexHeader, leaderHeaders, filtered],
         header("X-Consul-Changes-Since", time, "The time back to which the server remembers changes."),
+        header("X-Consul-Permissions", string, "In a blocking query: a digest of the token's rules, or `changed`."),
       ],
       answers: {
         200: json(list(change), "The changes. In a stream, the data of each event is one change.", {

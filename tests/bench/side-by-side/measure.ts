@@ -15,6 +15,7 @@ import { dns } from "./dns.ts";
 import { fairness } from "./fairness.ts";
 import { fetchByName } from "./fetch.ts";
 import type { Figure } from "./figures.ts";
+import { follow } from "./follow.ts";
 import { health } from "./health.ts";
 import { kvRead } from "./kv-read.ts";
 import { kvWrite } from "./kv-write.ts";
@@ -46,6 +47,7 @@ const families: Readonly<Record<FamilyName, (terms: Terms) => AsyncGenerator<Fig
   startup,
   memory,
   changes,
+  follow,
   acl,
   fairness,
   cluster,

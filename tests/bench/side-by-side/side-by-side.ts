@@ -36,6 +36,7 @@ const families = [
   "startup",
   "memory",
   "changes",
+  "follow",
   "acl",
   "fairness",
   "cluster",

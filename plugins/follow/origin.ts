@@ -1,0 +1,93 @@
+/** Reads /v1/changes of the followed cluster, as blocking queries. */
+import { AgentError, type Cancel, type HttpClient, type Millis, oneLine, text } from "../../core/plugin/mod.ts";
+import type { Stream, WireChange } from "./rows.ts";
+import type { FollowSettings } from "./settings.ts";
+
+/** The place in a stream. It holds only as long as the token has the same permissions. */
+export interface Cursor {
+  readonly index: number;
+  readonly permissions: string;
+}
+
+export interface Batch {
+  readonly changes: readonly WireChange[];
+  readonly cursor: Cursor;
+  /** False if the origin may have further changes at once. */
+  readonly isLast: boolean;
+}
+
+/** A quiet origin answers this often, so the age of a healthy replica stays near it or below. */
+const wait: Millis = 10_000;
+const answerTimeout: Millis = 20_000;
+const stateTimeout: Millis = 120_000;
+const answerBytesMax = 32 * 1024 * 1024;
+/** The origin ends a page at 4 MiB by its own measure. A smaller answer than this is not full. */
+const lastPageBytesMax = 256 * 1024;
+/** Browsers and Workers open six connections at a time, and the catalog needs one of them. */
+const keyStreamsMax = 4;
+
+export function streamsOf({ kvPrefixes, services }: FollowSettings): readonly Stream[] {
+  const prefixes = kvPrefixes.length <= keyStreamsMax ? kvPrefixes : [commonPrefix(kvPrefixes)];
+  return [...prefixes.map((prefix) => ({ prefix })), ...(services.length > 0 ? [{}] : [])];
+}
+
+function commonPrefix([first = "", ...others]: readonly string[]): string {
+  const characters = [...first];
+  while (!others.every((other) => other.startsWith(characters.join("")))) characters.pop();
+  return characters.join("");
+}
+
+export class Origin {
+  readonly #settings: FollowSettings;
+  readonly #http: HttpClient;
+  readonly #datacenter: string;
+
+  constructor(settings: FollowSettings, http: HttpClient, datacenter: string) {
+    this.#settings = settings;
+    this.#http = http;
+    this.#datacenter = datacenter;
+  }
+
+  /**
+   * Reads the changes after `cursor`, or without one the whole state. Rejects with
+   * `permission-denied` if the origin refuses the token.
+   */
+  async read(stream: Stream, cursor: Cursor | undefined, blocks: boolean, cancel: Cancel): Promise<Batch> {
+    const { address, token } = this.#settings;
+    const query = new URLSearchParams({
+      dc: this.#datacenter,
+      ...(stream.prefix === undefined ? { kind: "node,service,check,output" } : { kind: "key", prefix: stream.prefix }),
+      // After a reset the replica asks for the state itself, with the longer timeout.
+      ...(cursor === undefined ? { after: "state" } : { after: String(cursor.index), state: "false" }),
+      ...(cursor !== undefined && blocks ? { wait: `${wait}ms` } : {}),
+    });
+    const { status, headers, body, truncated } = await this.#http.request({
+      method: "GET",
+      url: `${address}/v1/changes?${query}`,
+      headers: token === "" ? {} : { "X-Consul-Token": token },
+      redirectsMax: 0,
+      timeout: cursor === undefined ? stateTimeout : answerTimeout,
+      responseBytesMax: answerBytesMax,
+      cancel,
+    });
+    if (status !== 200) {
+      // The answer of a proxy may quote the request.
+      const said = text(body.subarray(0, 4096));
+      const reason = oneLine(token === "" ? said : said.replaceAll(token, "<hidden>"), 200);
+      throw new AgentError(status === 403 ? "permission-denied" : "rejected", { message: `it answered ${status} ${reason}` });
+    }
+    if (truncated) throw failure(`its answer has more than ${answerBytesMax} bytes. Select less, or give the token fewer rights`);
+    const index = Number(headers["x-consul-index"]);
+    const permissions = headers["x-consul-permissions"];
+    if (!Number.isSafeInteger(index) || index < 1 || permissions === undefined)
+      throw failure("its answer lacks X-Consul-Index or X-Consul-Permissions. Upgrade it, or let its proxy pass these headers");
+    // Flags have 64 bits, which a number would round.
+    const json = stream.prefix === undefined ? text(body) : text(body).replace(/"Flags": ?(\d+)/g, '"Flags":"$1"');
+    const changes: unknown = JSON.parse(json);
+    if (!Array.isArray(changes) || (cursor === undefined && changes.at(-1)?.Kind !== "ready"))
+      throw failure("its answer is no complete list of changes");
+    return { changes, cursor: { index, permissions }, isLast: cursor === undefined || body.length < lastPageBytesMax };
+  }
+}
+
+const failure = (message: string): AgentError => new AgentError("rejected", { message });

@@ -1,0 +1,63 @@
+/**
+ * `follow`: a live read-only replica of a Proconsul cluster (docs/guides/follow.md).
+ *
+ *   origin ──/v1/changes──► origin.ts ──► replica.ts ──► rows.ts ──transactions──► this server's log
+ *                                             └──► the file "follow": cursors, and the last contact
+ *
+ * The agent is a `snapshot_copy`, so its clients cannot write. settings.ts reads the configuration.
+ */
+import { queryPrerequisites } from "../../core/agent/extension.ts";
+import { AgentError, type Plugin } from "../../core/plugin/mod.ts";
+import { type HttpMiddleware, httpMiddleware } from "../http/extension.ts";
+import { Origin } from "./origin.ts";
+import { Replica } from "./replica.ts";
+import { type FollowSettings, invalid, parseSettings } from "./settings.ts";
+
+/** Makes the agent a replica if its configuration has the block `follow`. */
+export const followPlugin: Plugin<FollowSettings | undefined> = {
+  name: "follow",
+  config: { schema: { parse: parseSettings } },
+  configDefaults: async ({ settings }) => new Map(settings.has("follow") ? [["snapshot_copy", true]] : []),
+  setup({ config: settings, agent, server, runtime, logger, extend }) {
+    if (settings === undefined) return undefined;
+    if (server === undefined || !agent.config.snapshotCopy) throw invalid("a replica is read-only. Remove snapshot_copy = false");
+    if (agent.config.acl.isEnabled) throw invalid("a replica has no tokens, so it cannot enforce ACLs. Remove acl.enabled");
+    if (runtime.httpClient === undefined) throw invalid("this runtime has no HTTP client");
+    const origin = new Origin(settings, runtime.httpClient, agent.config.datacenter);
+    const replica = new Replica({ settings, origin, server, runtime, logger });
+    extend(httpMiddleware, { path: "/v1/*", handler: guard(replica) });
+    // DNS and readers in this process do not pass through the middleware.
+    extend(queryPrerequisites, {
+      holdsBack: () => !replica.isReadable,
+      async prepare() {
+        const refusal = await replica.refusal();
+        if (refusal !== undefined) throw new AgentError("no-leader", { message: refusal });
+      },
+    });
+    return { start: () => replica.start(), stop: () => replica.stop() };
+  },
+};
+
+/** These describe the agent, so they must work while it has no rows. */
+const aboutAgent = /^\/v1\/(?:status\/|agent\/(?:self|metrics|monitor|leave|reload|members|host|version)$)/;
+
+function guard(replica: Replica): HttpMiddleware["handler"] {
+  const unavailable = (message: string) => new Response(message, { status: 503, headers: { "Retry-After": "1" } });
+  return async (context, next) => {
+    const { method, path } = context.req;
+    if (path === "/v1/snapshot" && method === "PUT")
+      return new Response("Permission denied: this agent follows a cluster. Restore the snapshot there", { status: 403 });
+    if (aboutAgent.test(path)) return next();
+    const refusal = await replica.refusal();
+    if (refusal !== undefined) return unavailable(refusal);
+    const { loads } = replica;
+    await next();
+    if (replica.loads !== loads) {
+      // A blocking query wakes at the first transaction of a load, and has seen only a part of it.
+      await context.res.body?.cancel();
+      context.res = undefined;
+      context.res = unavailable("The replica has loaded other data during this request. Try again");
+    } else context.res.headers.set("X-Consul-LastContact", String(replica.age));
+    return undefined;
+  };
+}

@@ -1,0 +1,281 @@
+/**
+ * Keeps this server's catalog equal to the selected rows of the origin.
+ *
+ * Invariants
+ * - A cursor is saved after its rows. Reading from an older cursor again ends in the same rows.
+ * - A stream has no saved cursor while its rows are half loaded, or removed for lack of permission.
+ * - Clients get answers only while every stream has a cursor.
+ */
+import type { ServerContext } from "../../core/agent/extension.ts";
+import {
+  AgentError,
+  between,
+  CancelSource,
+  type EpochMillis,
+  failedWith,
+  inTurns,
+  type Logger,
+  type Millis,
+  messageOf,
+  pause,
+  type Runtime,
+  type TxnOp,
+  text,
+  toHex,
+  utf8,
+} from "../../core/plugin/mod.ts";
+import { type Batch, type Cursor, type Origin, streamsOf } from "./origin.ts";
+import { difference, inOrder, operationsOf, type Stream } from "./rows.ts";
+import { type FollowSettings, invalid } from "./settings.ts";
+
+const fileName = "follow";
+const retryFirst: Millis = 100;
+const retryMax: Millis = 5000;
+/** After a start, requests wait so long for the origin. Then they get the rows that were kept. */
+const firstContactMax: Millis = 2000;
+/** Requests wait so long for rows that are being loaded. */
+const loadWaitMax: Millis = 5000;
+const loadWaitPause: Millis = 5;
+/** A cursor does not name its cluster, so only a comparison notices that it was replaced. */
+const comparisonInterval: Millis = 3_600_000;
+/** The limits of one transaction. A single larger row has one of its own. */
+const opsMax = 128;
+const valueBytesMax = 1024 * 1024;
+
+interface Progress extends Cursor {
+  /** When the rows were last known to be current. */
+  readonly contact: EpochMillis;
+  /** When they were last compared with the whole state. */
+  readonly compared: EpochMillis;
+}
+
+interface Saved {
+  /** A digest of the settings that the rows were loaded with. */
+  readonly settings: string;
+  readonly streams: readonly (Progress | null)[];
+}
+
+interface ReplicaOptions {
+  readonly settings: FollowSettings;
+  readonly origin: Origin;
+  readonly server: ServerContext;
+  readonly runtime: Runtime;
+  readonly logger: Logger;
+}
+
+export class Replica {
+  readonly #options: ReplicaOptions;
+  readonly #streams: readonly Stream[];
+  readonly #cancel = new CancelSource();
+  #digest = "";
+  #progress: (Progress | null)[];
+  /** The streams that have neither caught up nor failed since the start. */
+  readonly #starting: Set<number>;
+  readonly #failures = new Map<number, string>();
+  #firstContactEnd: Millis = Number.POSITIVE_INFINITY;
+  #running: Promise<void> | undefined;
+  #saving: Promise<void> = Promise.resolve();
+  /** Counts the times that rows have changed in more than one transaction. */
+  loads = 0;
+
+  constructor(options: ReplicaOptions) {
+    this.#options = options;
+    this.#streams = streamsOf(options.settings);
+    this.#progress = this.#streams.map(() => null);
+    this.#starting = new Set(this.#streams.keys());
+  }
+
+  /** Rejects with `config-invalid` if the data directory is that of an ordinary server. */
+  async start(): Promise<void> {
+    const { server, settings, runtime } = this.#options;
+    this.#digest = toHex(
+      runtime.crypto
+        .sha256()
+        .update(utf8(JSON.stringify(settings)))
+        .digest(),
+    );
+    const file = await server.files.get(fileName);
+    const saved: Saved | undefined = file && JSON.parse(text(file));
+    await server.store.fresh("consistent", this.#cancel);
+    if (saved?.settings === this.#digest) this.#progress = [...saved.streams];
+    else {
+      if (saved === undefined && (await this.#removals([{ prefix: "" }, {}])).length > 0)
+        throw invalid("this server has data of its own, which the replica would erase. Use an empty data directory");
+      // The file says first that no row is valid, in case the agent is killed during the removal.
+      await server.files.put(fileName, utf8(JSON.stringify({ settings: "", streams: [] })));
+    }
+    this.#firstContactEnd = runtime.clock.monotonic() + firstContactMax;
+    this.#running = this.#run(saved?.settings !== this.#digest);
+  }
+
+  async stop(): Promise<void> {
+    this.#cancel.abort(new AgentError("closed", { message: "The agent stops" }));
+    await this.#running;
+  }
+
+  get isReadable(): boolean {
+    const isStarting = this.#starting.size > 0 && this.#options.runtime.clock.monotonic() < this.#firstContactEnd;
+    return !isStarting && !this.#progress.includes(null);
+  }
+
+  /** The time since all rows were known to be current. */
+  get age(): Millis {
+    const oldest = Math.min(...this.#progress.map((progress) => progress?.contact ?? 0));
+    return Math.max(0, Math.ceil(this.#options.runtime.clock.wall() - oldest));
+  }
+
+  /** Waits a while for the rows. Resolves with the reason if they still cannot be read. */
+  async refusal(): Promise<string | undefined> {
+    const { clock } = this.#options.runtime;
+    const end = clock.monotonic() + loadWaitMax;
+    while (!this.isReadable) {
+      const failure = [...this.#failures].find(([at]) => this.#progress[at] === null)?.[1];
+      if (failure !== undefined) return `The replica has no data, because it cannot read its origin: ${failure}`;
+      if (clock.monotonic() > end || this.#cancel.aborted) return "The replica is still loading its data. Try again";
+      await pause(clock, loadWaitPause, this.#cancel);
+    }
+    return undefined;
+  }
+
+  async #run(hasOtherSettings: boolean): Promise<void> {
+    if (hasOtherSettings) {
+      await this.#retrying(0, async () => {
+        await this.#write(await this.#removals([{ prefix: "" }, {}]));
+        return "done";
+      });
+    }
+    await Promise.all(this.#streams.map((stream, at) => this.#follow(stream, at)));
+  }
+
+  #follow(stream: Stream, at: number): Promise<void> {
+    let needsState = false;
+    let blocks = false;
+    return this.#retrying(at, async () => {
+      const { origin, runtime } = this.#options;
+      const known = this.#progress[at] ?? undefined;
+      needsState ||= known === undefined || runtime.clock.wall() - known.compared > comparisonInterval;
+      const waits = blocks;
+      blocks = false;
+      const batch = await origin
+        .read(stream, needsState ? undefined : known, waits, this.#cancel)
+        .catch(async (error: unknown) => {
+          if (failedWith(error, "permission-denied")) await this.#remove(stream, at);
+          throw error;
+        });
+      if (batch.cursor.permissions === "changed") {
+        if (waits) return "again";
+        throw new AgentError("rejected", { message: "the permissions of the token have changed during the request" });
+      }
+      if (needsState || known === undefined) await this.#load(stream, at, batch);
+      else {
+        // If this throws, the rows may be half written, and only the state can repair them.
+        needsState = true;
+        if (!(await this.#advance(at, known, batch))) return "again";
+      }
+      needsState = false;
+      blocks = batch.isLast;
+      if (batch.isLast) this.#starting.delete(at);
+      return "again";
+    });
+  }
+
+  /** Repeats `step` until it is done or the agent stops, with a pause after each failure. */
+  async #retrying(at: number, step: () => Promise<"again" | "done">): Promise<void> {
+    const { runtime, logger } = this.#options;
+    for (let delay = retryFirst; !this.#cancel.aborted; ) {
+      try {
+        const outcome = await step();
+        if (this.#failures.delete(at)) logger.log("info", "Following the origin again");
+        if (outcome === "done") return;
+        delay = retryFirst;
+      } catch (error) {
+        if (this.#cancel.aborted) return;
+        const reason = messageOf(error);
+        if (!this.#failures.has(at)) logger.log("error", "Cannot follow the origin", { error: reason });
+        this.#failures.set(at, reason);
+        this.#starting.delete(at);
+        await pause(runtime.clock, between(runtime.random, delay / 2, delay), this.#cancel);
+        delay = Math.min(2 * delay, retryMax);
+      }
+    }
+  }
+
+  /** Makes the rows equal to the state in `batch`. Rows that are equal already keep their index. */
+  async #load(stream: Stream, at: number, { changes, cursor }: Batch): Promise<void> {
+    const { server, settings, runtime } = this.#options;
+    const contact = runtime.clock.wall();
+    const wanted = await inTurns(runtime.clock, operationsOf(changes, settings));
+    const ops = inOrder(await inTurns(runtime.clock, difference(server.catalog, stream, wanted)));
+    await this.#apply(at, ops, { ...cursor, contact, compared: contact });
+  }
+
+  /** Returns false if the changes do not tell what became of the rows. */
+  async #advance(at: number, known: Progress, { changes, cursor, isLast }: Batch): Promise<boolean> {
+    const { settings, runtime } = this.#options;
+    // The origin reports neither the rows that a new right shows nor those that a lost one hides.
+    if (cursor.permissions !== known.permissions) {
+      await this.#invalidate(at);
+      return false;
+    }
+    if (changes.some(({ Kind }) => Kind === "reset" || Kind === "tree")) return false;
+    const contact = isLast ? runtime.clock.wall() : known.contact;
+    const ops = inOrder(await inTurns(runtime.clock, operationsOf(changes, settings)));
+    await this.#apply(at, ops, { ...known, ...cursor, contact });
+    return true;
+  }
+
+  async #apply(at: number, ops: readonly TxnOp[], progress: Progress): Promise<void> {
+    if (countOfFirst(ops, 0) < ops.length) await this.#invalidate(at);
+    await this.#write(ops);
+    await this.#save(at, progress);
+  }
+
+  async #remove(stream: Stream, at: number): Promise<void> {
+    if (this.#progress[at] !== null) await this.#invalidate(at);
+    await this.#write(await this.#removals([stream]));
+  }
+
+  #invalidate(at: number): Promise<void> {
+    this.loads++;
+    return this.#save(at, null);
+  }
+
+  async #removals(streams: readonly Stream[]): Promise<readonly TxnOp[]> {
+    const { server, runtime } = this.#options;
+    const all: (readonly TxnOp[])[] = [];
+    for (const stream of streams) all.push(inOrder(await inTurns(runtime.clock, difference(server.catalog, stream, new Map()))));
+    return all.flat();
+  }
+
+  async #write(ops: readonly TxnOp[]): Promise<void> {
+    const { server } = this.#options;
+    for (let from = 0; from < ops.length; ) {
+      if (this.#cancel.aborted) throw new AgentError("closed", { message: "The agent stops" });
+      const part = ops.slice(from, from + countOfFirst(ops, from));
+      const result = await server.raft.write({ kind: "txn", ops: part, now: server.store.now() });
+      const refusal = result.kind === "rejected" ? result.message : result.kind === "txn" ? result.errors[0]?.what : undefined;
+      if (refusal !== undefined) throw new AgentError("rejected", { message: `a row was refused here: ${refusal}` });
+      from += part.length;
+    }
+  }
+
+  #save(at: number, progress: Progress | null): Promise<void> {
+    this.#progress[at] = progress;
+    const put = () =>
+      this.#options.server.files.put(fileName, utf8(JSON.stringify({ settings: this.#digest, streams: this.#progress })));
+    this.#saving = this.#saving.then(put, put);
+    return this.#saving;
+  }
+}
+
+/** How many of the operations after `from` fit into one transaction. */
+function countOfFirst(ops: readonly TxnOp[], from: number): number {
+  let count = 0;
+  let bytes = 0;
+  for (const op of ops.slice(from, from + opsMax)) {
+    bytes += op.on === "kv" ? op.value.length : op.on === "check" ? op.check.output.length : 0;
+    if (count > 0 && bytes > valueBytesMax) break;
+    count++;
+  }
+  return count;
+}

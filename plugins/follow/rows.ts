@@ -1,0 +1,205 @@
+/** Turns the origin's changes into the operations that give this server's catalog the same rows. */
+import { type Catalog, foldedKey } from "../../core/agent/extension.ts";
+import {
+  type Change,
+  emptyBytes,
+  fromBase64,
+  type JsonObject,
+  type ServiceFields,
+  type Steps,
+  type StringMap,
+  sameData,
+  type TxnOp,
+} from "../../core/plugin/mod.ts";
+import type { FollowSettings } from "./settings.ts";
+
+/** Rows with a cursor of their own: the keys below `prefix`, or else the catalog. */
+export interface Stream {
+  readonly prefix?: string;
+}
+
+/** The fields of keys, nodes, services and checks in the API. Each record has only its own. */
+interface Wire extends Readonly<Record<WireText, string>> {
+  readonly Value: string | null;
+  readonly ValueOmitted?: true;
+  readonly Tags: readonly string[];
+  readonly Meta: StringMap | null;
+  readonly TaggedAddresses?: JsonObject | null;
+  readonly Locality?: { readonly Region: string; readonly Zone: string };
+  readonly Port?: number;
+  readonly Ports?: readonly { readonly Name: string; readonly Port: number; readonly Default: boolean }[];
+  readonly Weights: { readonly Passing: number; readonly Warning: number };
+  readonly Kind?: string;
+  readonly SocketPath?: string;
+  readonly EnableTagOverride: boolean;
+  readonly Proxy: JsonObject;
+  readonly Connect: { readonly Native?: true };
+  readonly ExposedPort: number;
+  readonly Definition: JsonObject;
+}
+type WireText =
+  | ("Key" | "Flags" | "Prefix" | "ID" | "Node" | "Address" | "Datacenter" | "Service" | "CheckID" | "Name")
+  | ("Status" | "Notes" | "Output" | "ServiceID" | "ServiceName" | "Type" | "Interval" | "Timeout");
+
+export interface WireChange {
+  readonly Kind: string;
+  readonly Before: Wire | null;
+  readonly After: Wire | null;
+}
+
+/** At most one operation for each row, by {@link idOf}. */
+type Operations = Map<string, TxnOp>;
+
+/** The last state of each changed row. Applying it twice does no harm. */
+export function* operationsOf(changes: readonly WireChange[], settings: FollowSettings): Steps<Operations> {
+  const operations: Operations = new Map();
+  for (const { Kind: kind, Before: before, After: after } of changes) {
+    yield;
+    // A later change of the key brings its value.
+    if (after?.ValueOmitted) continue;
+    for (const [record, isSet] of [[before, false] as const, [after, true] as const]) {
+      const op = record === null ? undefined : settingOf(kind, record, settings);
+      if (op !== undefined) operations.set(idOf(op), isSet ? op : deleting(op));
+    }
+  }
+  return operations;
+}
+
+/** The operations that turn the stream's rows in `catalog` into `wanted`. */
+export function* difference(catalog: Catalog, stream: Stream, wanted: Operations): Steps<Operations> {
+  const operations: Operations = new Map();
+  for (const [id, op] of wanted) {
+    yield;
+    // A token may see a check but not its node or service. The catalog cannot hold such a row.
+    if (parentsOf(op).every((parent) => wanted.has(parent))) operations.set(id, op);
+  }
+  const replacedNodes = new Set<string>();
+  const kinds = stream.prefix === undefined ? (["node", "service", "check"] as const) : (["key"] as const);
+  const query = { kind: "changes", resets: true, kinds, prefix: stream.prefix } as const;
+  const long = catalog.evaluateLong(query);
+  try {
+    for (const item of long?.items() ?? (catalog.evaluate<"changes">(query).answer as Iterable<unknown>)) {
+      yield;
+      const held = item === undefined ? undefined : heldOf(item as Change);
+      if (held === undefined) continue;
+      const id = idOf(held);
+      const op = operations.get(id);
+      if (op === undefined) operations.set(id, deleting(held));
+      else if (op.on === "node" && held.on === "node" && op.node.id !== held.node.id) {
+        // The catalog does not let a node with another ID take the name of a healthy one.
+        operations.set(`old ${id}`, deleting(held));
+        replacedNodes.add(id);
+      } else if (!replacedNodes.has(parentsOf(op)[0] ?? "") && isHeld(op, held)) operations.delete(id);
+    }
+  } finally {
+    long?.release();
+  }
+  return operations;
+}
+
+/** Deletions come first, and a row is set after those that it names. */
+export function inOrder(operations: Operations): readonly TxnOp[] {
+  const all = [...operations.values()];
+  const of = (verb: string, tables: readonly string[]) =>
+    tables.flatMap((on) => all.filter((op) => op.verb === verb && op.on === on));
+  return [...of("delete", ["check", "service", "node", "kv"]), ...of("set", ["node", "service", "check", "kv"])];
+}
+
+const deleting = (op: TxnOp): TxnOp => ({ ...op, verb: "delete", ...(op.on === "kv" && { value: emptyBytes }) });
+const nodeId = (node: string): string => `node ${foldedKey(node)}`;
+const serviceId = (node: string, id: string): string => `service ${foldedKey(node, id)}`;
+
+function idOf(op: TxnOp): string {
+  if (op.on === "kv") return `key ${op.key}`;
+  if (op.on === "node") return nodeId(op.node.node);
+  return op.on === "service" ? serviceId(op.node, op.service.id) : `check ${foldedKey(op.node, op.check.checkId)}`;
+}
+
+function parentsOf(op: TxnOp): readonly string[] {
+  if (op.on === "kv" || op.on === "node") return [];
+  return [nodeId(op.node), ...(op.on === "check" && op.check.serviceId !== "" ? [serviceId(op.node, op.check.serviceId)] : [])];
+}
+
+const keySetting = { on: "kv", verb: "set", index: 0, session: "" } as const;
+
+/** The operation that would set a row of this catalog. */
+function heldOf({ kind, after }: Change): TxnOp | undefined {
+  if (after === undefined) return undefined;
+  if (kind === "key") return { ...keySetting, key: after.key, value: after.value, flags: after.flags };
+  if (kind === "node") return { on: "node", verb: "set", node: after };
+  if (kind === "service") return { on: "service", verb: "set", node: after.node, service: after };
+  return kind === "check" ? { on: "check", verb: "set", node: after.node, check: after } : undefined;
+}
+
+function isHeld(op: TxnOp, held: TxnOp): boolean {
+  const fieldsOf = (of: TxnOp): object =>
+    of.on === "kv" ? of : of.on === "node" ? of.node : of.on === "check" ? of.check : of.service;
+  const stored = fieldsOf(held) as Readonly<Record<string, unknown>>;
+  return Object.entries(fieldsOf(op)).every(([name, value]) => name === "modifyIndex" || sameData(value, stored[name]));
+}
+
+/** The operation that sets a record of the origin. Undefined if the record is not selected. */
+function settingOf(kind: string, wire: Wire, { kvPrefixes, services }: FollowSettings): TxnOp | undefined {
+  const isSelected = (service: string) => services.includes("*") || services.includes(service.toLowerCase());
+  if (kind === "key") return kvPrefixes.some((prefix) => wire.Key.startsWith(prefix)) ? keyOf(wire) : undefined;
+  if (kind === "node") return nodeOf(wire);
+  if (kind === "service" && isSelected(wire.Service))
+    return { on: "service", verb: "set", node: wire.Node, service: { ...serviceOf(wire), modifyIndex: 0 } };
+  if (kind !== "check" && kind !== "output") return undefined;
+  return wire.ServiceID === "" || isSelected(wire.ServiceName) ? checkOf(wire) : undefined;
+}
+
+function keyOf({ Key: key, Value: value, Flags: flags }: Wire): TxnOp {
+  const decoded = fromBase64(value ?? "");
+  if (!("bytes" in decoded)) throw new Error("the value of a key is not in base64");
+  return { ...keySetting, key, value: decoded.bytes, flags: Number.isSafeInteger(Number(flags)) ? Number(flags) : BigInt(flags) };
+}
+
+const localityOf = ({ Locality: given }: Wire) => given && { region: given.Region, zone: given.Zone };
+
+function nodeOf(wire: Wire): TxnOp {
+  const names = { id: wire.ID, node: wire.Node, address: wire.Address, datacenter: wire.Datacenter };
+  const taggedAddresses = (wire.TaggedAddresses ?? undefined) as StringMap | undefined;
+  const node = { ...names, taggedAddresses, meta: wire.Meta ?? undefined, locality: localityOf(wire), modifyIndex: 0 };
+  return { on: "node", verb: "set", node };
+}
+
+function serviceOf(wire: Wire): ServiceFields {
+  const tagged = Object.entries((wire.TaggedAddresses ?? {}) as Readonly<Record<string, { Address: string; Port: number }>>);
+  const addresses = tagged.map(([name, { Address: address, Port: port }]) => [name, { address, port }]);
+  return {
+    kind: wire.Kind ?? "",
+    id: wire.ID,
+    service: wire.Service,
+    tags: wire.Tags,
+    address: wire.Address,
+    taggedAddresses: addresses.length === 0 ? undefined : Object.fromEntries(addresses),
+    meta: wire.Meta ?? undefined,
+    port: wire.Port ?? 0,
+    ports: wire.Ports?.map(({ Name: name, Port: port, Default: isDefault }) => ({ name, port, isDefault })),
+    socketPath: wire.SocketPath,
+    locality: localityOf(wire),
+    weights: { passing: wire.Weights.Passing, warning: wire.Weights.Warning },
+    enableTagOverride: wire.EnableTagOverride,
+    proxy: wire.Kind === undefined ? undefined : wire.Proxy,
+    connectNative: wire.Connect.Native === true,
+  };
+}
+
+function checkOf(wire: Wire): TxnOp {
+  const check = {
+    checkId: wire.CheckID,
+    name: wire.Name,
+    status: wire.Status,
+    notes: wire.Notes,
+    output: wire.Output,
+    serviceId: wire.ServiceID,
+    type: wire.Type,
+    interval: wire.Interval || undefined,
+    timeout: wire.Timeout || undefined,
+    exposedPort: wire.ExposedPort || undefined,
+    definition: wire.Definition,
+    modifyIndex: 0,
+  };
+  return { on: "check", verb: "set", node: wire.Node, check };
+}

@@ -1,0 +1,148 @@
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import type { AgentHandle } from "../../adapters/compose/embed.ts";
+import { createAgent } from "../support/embedded.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { temporaryFolder } from "../support/program.ts";
+import { insist } from "../support/wait-limit.ts";
+
+const master = "the-master-token";
+const acl = { enabled: true, default_policy: "deny", tokens: { master, agent: master } };
+
+async function put(agent: AgentHandle, path: string, body: unknown, method = "PUT") {
+  const text = typeof body === "string" ? body : JSON.stringify(body);
+  const response = await agent.fetch(path, { method, body: text, headers: { "X-Consul-Token": master } });
+  const answer = await response.text();
+  assert.equal(response.status, 200, answer);
+  return JSON.parse(answer);
+}
+
+const read = async (agent: AgentHandle, path: string) => (await agent.fetch(path)).text();
+const withoutIndexes = (json: string) => json.replace(/,"CreateIndex":\d+,"ModifyIndex":\d+/g, "");
+const shows = (agent: AgentHandle, path: string, expected: string) =>
+  insist(
+    () => read(agent, path),
+    (body) => withoutIndexes(body).trim() === withoutIndexes(expected).trim(),
+  );
+const hasKeys = (agent: AgentHandle, ...keys: string[]) => shows(agent, "/v1/kv/?keys", JSON.stringify(keys));
+const follower = (follow: object, dataDir?: string) =>
+  createAgent({ listen: "none", config: { follow }, ...(dataDir && { dataDir }) });
+
+describe("a replica", () => {
+  it("has the selected keys, services and checks, follows their changes, and refuses writes", async () => {
+    await using origin = await createAgent();
+    const register = (Service: object, Status = "passing") =>
+      put(origin, "/v1/catalog/register", {
+        ...{ Node: "n", Address: "10.0.0.1", NodeMeta: { rack: "a" }, Service },
+        Checks: [{ CheckID: "alive", Name: "alive", ServiceID: "web", Status, Definition: { HTTP: "http://a", Interval: "5s" } }],
+      });
+    const web = { Service: "web", Port: 80, Tags: ["a"], Meta: { v: "1" }, TaggedAddresses: { lan: { Address: "a", Port: 1 } } };
+    await register(web);
+    await register({ Service: "db" });
+    await register({
+      Service: "proxy",
+      Kind: "connect-proxy",
+      Port: 1,
+      Proxy: { DestinationServiceName: "web", Upstreams: [{ DestinationName: "db", LocalBindPort: 2 }] },
+    });
+    for (const key of ["a/1?flags=18446744073709551615", "b/1", "c/1"]) await put(origin, `/v1/kv/${key}`, "one");
+
+    await using replica = await follower({ address: origin.url, kv_prefixes: ["a/", "b/"], services: ["web", "proxy"] });
+    const paths = ["/v1/kv/a/1", "/v1/health/service/web", "/v1/health/service/proxy"];
+    for (const path of paths) assert.equal(withoutIndexes(await read(replica, path)), withoutIndexes(await read(origin, path)));
+    assert.deepEqual(JSON.parse(await read(replica, "/v1/catalog/services")), { proxy: [], web: ["a"] });
+    await hasKeys(replica, "a/1", "b/1");
+
+    await register({ ...web, Port: 81 }, "critical");
+    await put(origin, "/v1/kv/b/1", "", "DELETE");
+    await put(origin, "/v1/kv/a/1", "two");
+    for (const path of paths) await shows(replica, path, await read(origin, path));
+    await hasKeys(replica, "a/1");
+    await put(origin, "/v1/catalog/deregister", { Node: "n" });
+    await shows(replica, "/v1/catalog/services", "{}");
+    for (const path of ["/v1/kv/a/2", "/v1/snapshot"]) assert.equal((await replica.fetch(path, { method: "PUT" })).status, 403);
+  });
+
+  it("starts afresh after a restore, and after a change of its settings", async () => {
+    await using origin = await createAgent();
+    const dataDir = join(temporaryFolder(), "data");
+    for (const key of ["a/old", "b/old"]) await put(origin, `/v1/kv/${key}`, "");
+    const snapshot = await (await origin.fetch("/v1/snapshot")).arrayBuffer();
+    await Promise.all(Array.from({ length: 300 }, (_, at) => put(origin, `/v1/kv/a/${at}`, "")));
+    {
+      await using replica = await follower({ address: origin.url, kv_prefixes: ["a/"] }, dataDir);
+      const count = async () => {
+        const response = await replica.fetch("/v1/kv/?keys");
+        return response.status === 503 ? 301 : ((await response.json()) as string[]).length;
+      };
+      assert.equal(await count(), 301);
+      await origin.fetch("/v1/snapshot", { method: "PUT", body: snapshot });
+      assert.equal(await insist(count, (keys) => keys !== 301), 1);
+    }
+    await using replica = await follower({ address: origin.url, kv_prefixes: ["b/"] }, dataDir);
+    assert.deepEqual(JSON.parse(await read(replica, "/v1/kv/?keys")), ["b/old"]);
+  });
+
+  it("loses the rows of a revoked right, also while it is stopped, and all rows with its token", async () => {
+    await using origin = await createAgent({ config: { acl } });
+    const rules = (...prefixes: string[]) => ({
+      Name: "p",
+      Rules: prefixes.map((prefix) => `key_prefix "${prefix}" { policy = "read" }`).join("\n"),
+    });
+    const policy = await put(origin, "/v1/acl/policy", rules("a", "b"));
+    const { AccessorID, SecretID: token } = await put(origin, "/v1/acl/token", { Policies: [{ ID: policy.ID }] });
+    for (const key of ["a", "b", "c"]) await put(origin, `/v1/kv/${key}`, "");
+    const settings = [{ address: origin.url, token, kv_prefixes: [""] }, join(temporaryFolder(), "data")] as const;
+    {
+      await using replica = await follower(...settings);
+      await hasKeys(replica, "a", "b");
+      assert.ok(!(await read(replica, "/v1/agent/self")).includes(token));
+      await put(origin, `/v1/acl/policy/${policy.ID}`, rules("b", "c"));
+      await hasKeys(replica, "b", "c");
+    }
+    await put(origin, `/v1/acl/policy/${policy.ID}`, rules("c"));
+    {
+      await using replica = await follower(...settings);
+      await hasKeys(replica, "c");
+      await put(origin, `/v1/acl/token/${AccessorID}`, "", "DELETE");
+      await insist(
+        () => read(replica, "/v1/kv/c"),
+        (body) => /has no data.*403/.test(body),
+      );
+    }
+    await using unguarded = await createAgent({ listen: "none", dataDir: settings[1], config: { snapshot_copy: true } });
+    assert.equal((await unguarded.fetch("/v1/kv/c")).status, 404);
+  });
+
+  it("follows no redirect, and answers 503 instead of an empty state", async (test) => {
+    const paths: string[] = [];
+    const server = createServer((request, response) => {
+      paths.push(String(request.url).replace(/\?.*/, ""));
+      response.writeHead(307, { Location: "/elsewhere" }).end(request.headers["x-consul-token"]);
+    });
+    await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
+    test.after(() => void server.close());
+    const address = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    await using replica = await follower({ address, token: "secret", services: ["*"] });
+    const response = await replica.fetch("/v1/catalog/services");
+    assert.equal(response.status, 503);
+    assert.match(await response.text(), /answered 307 <hidden>$/);
+    await assert.rejects(replica.store.read({ kind: "services" }, { consistency: "stale" }), /has no data/);
+    assert.deepEqual([...new Set(paths)], ["/v1/changes"]);
+  });
+
+  it("refuses wrong settings, and the data directory of an ordinary server", async () => {
+    const good = { address: "https://127.0.0.1:1", services: ["*"] };
+    await assert.rejects(follower({ ...good, address: "http://example.com" }), /must begin with https/);
+    await assert.rejects(follower({ ...good, services: [] }), /nothing is selected/);
+    await assert.rejects(follower({ ...good, prefix: "" }), /unknown key "prefix"/);
+    await assert.rejects(createAgent({ config: { follow: good, acl } }), /cannot enforce ACLs/);
+    const dataDir = join(temporaryFolder(), "data");
+    {
+      await using server = await createAgent({ listen: "none", dataDir });
+      await put(server, "/v1/kv/own", "");
+    }
+    await assert.rejects(follower(good, dataDir), /has data of its own/);
+  });
+});

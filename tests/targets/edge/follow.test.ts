@@ -1,0 +1,119 @@
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import type { TestContext } from "node:test";
+import { createCluster } from "../../support/embedded.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { insist } from "../../support/wait-limit.ts";
+import { bundleWorker, deploy, token } from "./deployment.ts";
+
+const worker = await bundleWorker(`
+  import { Consul as Original } from "proconsul/edge";
+  import { followPlugin, uiPlugin } from "proconsul/plugins";
+
+  export class Consul extends Original {
+    constructor(state, env) {
+      super(state, env, { plugins: [followPlugin, uiPlugin], idleTime: 500 });
+    }
+  }
+  export { default } from "./worker.js";
+`);
+
+const withoutIndexes = (json: string) => json.replace(/,"CreateIndex":\d+,"ModifyIndex":\d+/g, "");
+
+async function listen(test: TestContext, handle: Parameters<typeof createServer>[1]): Promise<string> {
+  const server = createServer(handle);
+  await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
+  test.after(() => void server.close().closeAllConnections());
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+describe("a Durable Object that follows a cluster", () => {
+  it("equals it after kills, failovers and evictions, and tells its age while the cluster is away", async (test) => {
+    await using cluster = await createCluster({ servers: 3, clients: 1 });
+    const origin = cluster.clients[0] ?? assert.fail();
+    const follow = { address: origin.url, kv_prefixes: ["app/"], services: ["web"] };
+    const edge = await deploy(test, worker, { CONSUL_LOCAL_CONFIG: { follow } });
+    const write = (path: string, body: unknown, method = "PUT") =>
+      insist(
+        async () => (await origin.fetch(path, { method, body: JSON.stringify(body) })).status,
+        (status) => status === 200,
+      );
+    async function change(round: number): Promise<void> {
+      for (let at = 0; at < 20; at++) await write(`/v1/kv/app/${(7 * round + at) % 30}`, round, at % 4 === 3 ? "DELETE" : "PUT");
+      const Check = { Name: "alive", ServiceID: "web", Status: round % 2 === 0 ? "passing" : "critical" };
+      await write("/v1/catalog/register", { Node: `n${round}`, Address: "10.0.0.1", Service: { Service: "web" }, Check });
+      await write("/v1/catalog/deregister", { Node: `n${round - 2}` });
+    }
+    const paths = ["/v1/kv/app/?recurse", "/v1/health/service/web"];
+    const contentOf = async (ask: (path: string) => Promise<Response>) =>
+      withoutIndexes((await Promise.all(paths.map(async (path) => (await ask(path)).text()))).join());
+
+    let expected = "";
+    for (let round = 0; round < 4; round++) {
+      const leader = round % 2 === 1 ? await cluster.leader() : undefined;
+      await leader?.kill();
+      await Promise.all([change(round), edge.ask("/v1/kv/app/0").then(() => edge.killAndRestart())]);
+      await leader?.restart();
+      expected = await contentOf((path) => origin.fetch(path));
+      await insist(
+        () => contentOf(edge.ask),
+        (content) => content === expected,
+      );
+    }
+
+    await cluster.stop();
+    const stopped = Date.now();
+    await edge.killAndRestart();
+    const away = Date.now() - stopped;
+    assert.equal(await contentOf(edge.ask), expected);
+    const age = Number((await edge.ask("/v1/kv/app/?keys")).headers.get("X-Consul-LastContact"));
+    assert.ok(age >= away && age < 600_000, `${age} ms old after ${away} ms`);
+    assert.equal((await edge.ask("/v1/kv/app/0", { method: "PUT" })).status, 403);
+  });
+
+  it("sends its token to no other address", async (test) => {
+    const paths = new Set<string>();
+    const address = await listen(test, (request, response) => {
+      paths.add(String(request.url).replace(/\?.*/, ""));
+      response.writeHead(307, { Location: "/elsewhere" }).end();
+    });
+    const edge = await deploy(test, worker, { CONSUL_LOCAL_CONFIG: { follow: { address, token: "secret", services: ["*"] } } });
+    assert.match(await (await edge.ask("/v1/catalog/services")).text(), /has no data.*307/);
+    assert.deepEqual([...paths], ["/v1/changes"]);
+  });
+});
+
+describe("a lone Durable Object", () => {
+  it("runs an HTTP check by alarms, and counts its failures across sleep and eviction", async (test) => {
+    let [status, runs] = [200, 0];
+    const url = await listen(test, (_, response) => void response.writeHead(status).end(`run ${++runs}`));
+    const edge = await deploy(test, worker);
+    const Check = { HTTP: url, Interval: "1s", Timeout: "1s", FailuresBeforeCritical: 2, FailuresBeforeWarning: 2 };
+    await edge.put("/v1/agent/service/register", { Name: "web", Check });
+    const has = (wanted: string) =>
+      insist(
+        () => edge.get("/v1/health/checks/web"),
+        ([check]) => check?.Status === wanted,
+      );
+    await has("passing");
+    await edge.killAndRestart();
+    [status, runs] = [500, 0];
+    // No request wakes the object meanwhile.
+    await insist(
+      async () => runs,
+      (count) => count >= 3,
+    );
+    assert.equal((await edge.get("/v1/health/checks/web"))[0].Status, "critical");
+  });
+
+  it("gives the web UI's files to everybody, and lets only its token sign in", async (test) => {
+    const edge = await deploy(test, worker);
+    const open = (path: string) => edge.ask(path, { headers: {}, redirect: "manual" });
+    const page = await (await open("/ui/")).text();
+    const script = /<script type="module" src="(.*?)"/.exec(page)?.[1] ?? assert.fail(page);
+    assert.match(await (await open(`/ui/${script}`)).text(), /import/);
+    for (const path of ["/v1/acl/token/self", "/ui/..%2Fv1/kv/a", "/ui/%2e%2e%2fv1/kv/a", "/uix"])
+      assert.equal((await open(path)).status, 403, path);
+    assert.equal((await edge.ask("/v1/acl/token/self", { headers: { "X-Consul-Token": token } })).status, 200);
+  });
+});
