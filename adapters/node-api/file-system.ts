@@ -127,7 +127,7 @@ export async function closing<Result>(handle: FileHandle, use: (handle: FileHand
  * Makes names durable that were added to a directory or removed from it. Windows has no such call,
  * and needs none.
  */
-export async function syncDirectory(fileSystem: FileSystem, path: string): Promise<void> {
+export async function syncDirectory(fileSystem: Pick<FileSystem, "open">, path: string): Promise<void> {
   if (process.platform === "win32") return;
   try {
     await closing(await fileSystem.open(path, "r"), (handle) => handle.sync());

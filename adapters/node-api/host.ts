@@ -7,13 +7,14 @@ import { BackgroundOutput } from "./background-output.ts";
 import { builtin } from "./builtin.ts";
 import { errnoOf, goText } from "./go-errors.ts";
 import { interfaces } from "./interfaces.ts";
-import { grantedEnvironment, optionalText } from "./permissions.ts";
+import { grantedEnvironment, isGranted, optionalText } from "./permissions.ts";
 import { localTime, utc } from "../../core/types/time-zone.ts";
 import { monotonicMicros, sendToSocket } from "./unix-datagrams.ts";
 import { openOutlet, type OutletOptions, type OutputDescriptor } from "./outlet.ts";
 import type { Shortages } from "./shortage.ts";
 
 const fs = builtin<typeof import("node:fs")>("node:fs");
+const paths = builtin<typeof import("node:path")>("node:path");
 const os = builtin<typeof import("node:os")>("node:os");
 
 /** `Host` over node:fs, node:os and process. */
@@ -52,7 +53,10 @@ export function createHost(clock: Clock, shortages: Shortages, options: OutletOp
     makeDirectory: (path) =>
       inGoWords("mkdir", path, async () => {
         const { makeMissing } = await import("./file-system.ts");
-        await makeMissing(fs().promises, path);
+        const first = await makeMissing(fs().promises, path);
+        if (first === undefined) return;
+        for (let at = path; at.length > first.length; at = paths().dirname(at)) await syncName(at);
+        await syncName(first);
       }),
     appendFile: (path, content) => inGoWords("open", path, () => fs().promises.appendFile(path, content)),
 
@@ -207,6 +211,17 @@ async function rename(from: string, to: string): Promise<void> {
     await file.close();
   }
   await fs().promises.rename(from, to);
+  await syncName(to);
+}
+
+/** Makes a new name survive a power failure, unless this process may not read its directory. */
+async function syncName(path: string): Promise<void> {
+  const parent = paths().dirname(path);
+  if (!isGranted({ name: "read", path: parent })) return;
+  const { syncDirectory } = await import("./file-system.ts");
+  await syncDirectory(fs().promises, parent).catch((error: unknown) => {
+    if (errnoOf(error) !== "EACCES") throw error;
+  });
 }
 
 /**
