@@ -84,12 +84,13 @@ const irregularKeys: ReadonlyMap<string, string> = new Map([
 
 /** The key or block that people write for a field of {@link ReloadPlan.ignored}. */
 export function keyOfField(field: string): string {
+  if (field.startsWith("sections.")) return field.slice("sections.".length);
   return (
     irregularKeys.get(field) ?? field.replace(/^http\./, "http_config.").replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
   );
 }
 
-const groups = ["acl", "cache", "dns", "limits", "http", "ports", "gossipLan", "gossipWan", "telemetry"] as const;
+const groups = ["acl", "cache", "dns", "limits", "http", "ports", "gossipLan", "gossipWan", "telemetry", "sections"] as const;
 
 export function planReload(running: AgentConfig, next: AgentConfig): ReloadPlan {
   const applied: string[] = [];
@@ -112,7 +113,8 @@ type Group = Readonly<Record<string, unknown>>;
 
 function planGroup(group: string, running: Group, next: Group, applied: string[], ignored: string[]): Group {
   const taken: Record<string, unknown> = { ...running };
-  for (const [name, value] of Object.entries(next)) {
+  for (const name of Object.keys({ ...running, ...next })) {
+    const value = next[name];
     if (sameData(running[name], value)) continue;
     const field = `${group}.${name}`;
     const applies = reloadableFields.has(field);
