@@ -12,16 +12,19 @@ export interface Success {
   readonly name: string;
   /** When the state was captured. */
   readonly at: EpochMillis;
+  /** Files up to this name precede this cluster's first snapshot, and are never pruned. */
+  readonly inherited: string;
 }
 
 const file = "snapshot-schedule.json";
 const callTimeMax: Millis = 2000;
 /** A record from further in the future comes from a wrong clock, and must not stop the backups. */
-const clockSkewMax: Millis = 60_000;
+export const clockSkewMax: Millis = 60_000;
 
 const recordCall = readCall("SnapshotSchedule.LastSuccess", {}, (reply): Success | undefined => {
   const fields = new Fields(reply);
-  return fields.text("Name") === "" ? undefined : { name: fields.text("Name"), at: fields.unsigned("At") };
+  const name = fields.text("Name");
+  return name === "" ? undefined : { name, at: fields.unsigned("At"), inherited: fields.text("Inherited") };
 });
 const refreshCall = readCall("SnapshotSchedule.Refresh", {}, () => undefined);
 
@@ -41,11 +44,11 @@ export class LastSuccess {
     this.#options = options;
   }
 
-  /** They are open, because servers have no token for each other. They tell a name and a time. */
+  /** They are open, because servers have no token for each other. They tell names and a time. */
   methods(): readonly RpcMethod[] {
     const tell = async () => {
       const known = await this.get();
-      return { Name: known?.name ?? "", At: known?.at ?? 0 };
+      return { Name: known?.name ?? "", At: known?.at ?? 0, Inherited: known?.inherited ?? "" };
     };
     return [
       { name: recordCall.method, needs: "open", handle: tell },
@@ -58,6 +61,12 @@ export class LastSuccess {
     this.#loading ??= this.#load();
     await this.#loading;
     return this.#known !== undefined && this.#isCredible(this.#known) ? this.#known : undefined;
+  }
+
+  /** Stays valid when the clock is set back. Undefined before this cluster's first snapshot. */
+  async inherited(): Promise<string | undefined> {
+    await this.get();
+    return this.#known?.inherited;
   }
 
   /** Takes the newest record of the servers that answer. */
@@ -101,13 +110,14 @@ export class LastSuccess {
       .catch((error: unknown) => logger.log("warn", "cannot store the record of the last snapshot", { error: messageOf(error) }));
   }
 
-  /** A lost record costs at most one snapshot too many. */
+  /** A lost record costs one snapshot too many, and leaves the earlier ones unpruned. */
   async #load(): Promise<void> {
     const { server, logger } = this.#options;
     try {
       const stored = await server.files.get(file);
-      const { name, at } = JSON.parse(stored === undefined ? "{}" : text(stored)) as Partial<Success>;
-      if (typeof name === "string" && typeof at === "number") this.#known = { name, at };
+      const { name, at, inherited } = JSON.parse(stored === undefined ? "{}" : text(stored)) as Partial<Success>;
+      if (typeof name === "string" && typeof at === "number" && typeof inherited === "string")
+        this.#known = { name, at, inherited };
     } catch (error) {
       logger.log("warn", "cannot read the record of the last snapshot", { file, error: messageOf(error) });
     }

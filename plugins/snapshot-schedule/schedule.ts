@@ -30,7 +30,7 @@ import {
   type Runtime,
   withTimeout,
 } from "../../core/plugin/mod.ts";
-import type { LastSuccess } from "./last-success.ts";
+import { clockSkewMax, type LastSuccess } from "./last-success.ts";
 import type { Settings } from "./settings.ts";
 
 /** Also the delay after a failure. Timers do not follow a wall clock that is set. */
@@ -135,18 +135,21 @@ export class Schedule {
 
   async #attempt(start: EpochMillis, cancel: Cancel): Promise<void> {
     const { runtime, logger, last, open } = this.#options;
-    const name = `${this.#prefix}${new Date(start).toISOString().replace(/[-:]|\.\d+/g, "")}.snap`;
+    const name = this.#nameAt(start);
     const target = await open();
     const names = await target.list(this.#prefix, cancel);
     // An earlier leader may have stored this snapshot, and ended before it told anybody.
-    const isStored = names.includes(name) && (await this.#faultOf(await target.read(name, cancel))) === undefined;
+    const isStored = names.includes(name) && (await this.#isCurrent(await target.read(name, cancel), start));
+    // A cluster that was started empty by mistake must not prune the backups of the lost one.
+    const [before, now] = [this.#nameAt(start - 1000), this.#nameAt(runtime.clock.wall())];
+    const inherited = (await last.inherited()) ?? names.reduce((max, each) => (each > max && each <= now ? each : max), before);
     const at = isStored ? start : Math.max(start, Math.floor(runtime.clock.wall()));
     if (!isStored) await this.#store(target, name, cancel);
     await this.#confirmLeadership(cancel);
     this.#error = "";
-    await last.publish({ name, at });
+    await last.publish({ name, at, inherited });
     logger.log("info", isStored ? "found the scheduled snapshot" : "saved a scheduled snapshot", { name });
-    for (const old of this.#expired(names, name)) {
+    for (const old of this.#expired(names, inherited, name)) {
       if (cancel.aborted) throw clientGone();
       await target.remove(old, cancel).catch((cause: unknown) => {
         throw new AgentError("storage-failed", { message: `${name} is good, but pruning failed: ${messageOf(cause)}`, cause });
@@ -154,9 +157,26 @@ export class Schedule {
     }
   }
 
+  #nameAt(time: EpochMillis): string {
+    return `${this.#prefix}${new Date(time).toISOString().replace(/[-:]|\.\d+/g, "")}.snap`;
+  }
+
+  /** Whether this cluster saved the file in this interval. Throws if it must not be replaced. */
+  async #isCurrent(file: Bytes, start: EpochMillis): Promise<boolean> {
+    const { server, runtime } = this.#options;
+    const { meta, fault } = await this.#verify(file);
+    if (meta === undefined) return false;
+    if (!server.raft.servers().some((ours) => meta.servers.some(({ id }) => id === ours.id))) {
+      const message = `${this.#nameAt(start)} is of another cluster. Give each cluster its own path. After a recovery, move the file or wait for the next interval`;
+      throw new AgentError("storage-failed", { message });
+    }
+    const savedAt = Number(meta.id.split("-")[2]);
+    return fault === undefined && savedAt >= start && savedAt <= runtime.clock.wall() + clockSkewMax;
+  }
+
   async #store(target: SnapshotTarget, name: string, cancel: Cancel): Promise<void> {
     await target.write(name, await this.#save(cancel), cancel);
-    const fault = await this.#faultOf(await target.read(name, cancel));
+    const { fault } = await this.#verify(await target.read(name, cancel));
     if (fault === undefined) return;
     // A damaged file must not count among those that are retained.
     await this.#confirmLeadership(cancel);
@@ -185,12 +205,15 @@ export class Schedule {
     return concat(parts);
   }
 
-  /** Why a restore would refuse the file, or undefined if it is good. */
-  async #faultOf(file: Bytes): Promise<string | undefined> {
+  /** `fault` says why a restore would refuse the file, and is undefined if it is good. */
+  async #verify(file: Bytes) {
     const { crypto, compression } = this.#options.runtime;
-    if (compression === undefined) return "this runtime cannot decompress it";
-    const { refusal } = await verifyArchive(crypto, archiveIn(file, compression)).catch((refusal: unknown) => ({ refusal }));
-    return refusal === undefined ? undefined : messageOf(refusal);
+    if (compression === undefined) return { meta: undefined, fault: "this runtime cannot decompress it" };
+    const { meta, refusal } = await verifyArchive(crypto, archiveIn(file, compression)).catch((refusal: unknown) => ({
+      meta: undefined,
+      refusal,
+    }));
+    return { meta, fault: refusal === undefined ? undefined : messageOf(refusal) };
   }
 
   /** A leader that was paused or cut off does not know yet that it was deposed. */
@@ -202,11 +225,11 @@ export class Schedule {
   }
 
   /** Names after `verified` come from a wrong clock or a later leader, and must not displace it. */
-  #expired(names: readonly string[], verified: string): readonly string[] {
+  #expired(names: readonly string[], inherited: string, verified: string): readonly string[] {
     const { retain } = this.#options.settings;
     const isOurs = (name: string) =>
       name.startsWith(this.#prefix) && /^\d{8}T\d{6}Z\.snap$/.test(name.slice(this.#prefix.length));
-    const older = [...new Set(names)].filter((name) => isOurs(name) && name < verified).sort();
+    const older = [...new Set(names)].filter((name) => isOurs(name) && name > inherited && name < verified).sort();
     return retain === 0 ? [] : older.slice(0, Math.max(0, older.length - (retain - 1)));
   }
 

@@ -98,7 +98,8 @@ describe("a schedule of snapshots", () => {
   it("takes over the file of a leader that was deposed while it saved", async () => {
     const targets = new Targets("shared");
     const [written, released] = [deferred(), deferred()];
-    targets.disk().set("consul-dc1-19600101T000000Z.snap", new Uint8Array());
+    const earlier = "consul-dc1-19600101T000000Z.snap";
+    targets.disk().set(earlier, new Uint8Array());
     targets.afterWrite = () => {
       written.resolve();
       return released.promise;
@@ -112,7 +113,7 @@ describe("a schedule of snapshots", () => {
     await statusAt(next, isGood);
     await cluster.heal();
     await statusAt(old, isGood);
-    assert.deepEqual([targets.writes, targets.removals, [...targets.disk().keys()]], [[old.name], [next.name], [first]]);
+    assert.deepEqual([targets.writes, targets.removals, [...targets.disk().keys()]], [[old.name], [], [earlier, first]]);
   });
 
   it("keeps the last good snapshot while the target damages files or is full, and recovers", async () => {
@@ -127,6 +128,44 @@ describe("a schedule of snapshots", () => {
     assert.deepEqual([...targets.disk().keys()], [LastSuccess?.Name]);
     targets.onWrite = (content) => content;
     assert.notEqual((await statusAt(agent, isGood)).LastSuccess?.Name, LastSuccess?.Name);
+  });
+
+  it("prunes only its own files, so a cluster that starts empty costs no backup of the lost one", async () => {
+    const targets = new Targets("shared");
+    const options = { plugins: [targets.plugin], config: { snapshot_schedule: { ...century, interval: "1s" } } };
+    {
+      await using lost = await createAgent(options);
+      await statusAt(lost, isGood);
+    }
+    const backups = [...targets.disk()];
+    const pruned = targets.removals.length;
+    await using empty = await createAgent(options);
+    await statusAt(empty, () => targets.removals.length >= pruned + 2);
+    for (const [name, content] of backups) assert.equal(targets.disk().get(name), content, name);
+  });
+
+  it("neither counts nor replaces another cluster's snapshot of this interval", async () => {
+    const targets = new Targets("shared");
+    const options = { plugins: [targets.plugin], config: { snapshot_schedule: century } };
+    await using one = await createAgent(options);
+    await statusAt(one, isGood);
+    await using other = await createAgent(options);
+    const { LastSuccess } = await statusAt(other, ({ LastError }) => LastError.includes("is of another cluster"));
+    assert.deepEqual([LastSuccess, targets.writes.length], [null, 1]);
+  });
+
+  it("replaces an old snapshot that has the name of a later interval", async () => {
+    const targets = new Targets("shared");
+    await using agent = await createAgent({
+      plugins: [targets.plugin],
+      config: { snapshot_schedule: { ...century, interval: "1s", retain: 0 } },
+    });
+    const stale = targets.disk().get((await statusAt(agent, isGood)).LastSuccess?.Name ?? "") as Bytes;
+    const nameAt = (time: number) => `consul-dc1-${new Date(time).toISOString().replace(/[-:]|\.\d+/g, "")}.snap`;
+    const now = Date.now();
+    for (let second = 1; second < 100; second++) targets.disk().set(nameAt(now + second * 1000), stale);
+    const { LastSuccess } = await statusAt(agent, (status) => (status.LastSuccess?.Name ?? "") > nameAt(now));
+    assert.notEqual(targets.disk().get(LastSuccess?.Name ?? ""), stale);
   });
 
   it("needs no token of the servers under ACLs, and tells its state only to operators", async () => {

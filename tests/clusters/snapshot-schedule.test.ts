@@ -1,11 +1,14 @@
 /** `consul agent` with `snapshot_schedule`: a folder, and a real server with the API of S3. */
 import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, promises, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { AwsClient } from "aws4fetch";
+import { createRuntime } from "../../adapters/node/runtime.ts";
+import { folderTarget } from "../../plugins/snapshot-schedule/folder.ts";
+import { CancelSource } from "../../core/plugin/mod.ts";
 import type { SnapshotSchedule } from "../../plugins/ui/rules/backup.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { FullDisk } from "../support/full-disk.ts";
@@ -61,8 +64,8 @@ describe("scheduled snapshots in a folder", () => {
     const [data, backups] = [temporaryFolder(), temporaryFolder()];
     const old = "20000101T000000Z.snap";
     const foreign = ["manual.snap", `consul-dc2-${old}`, `consul-dc1-east-${old}`, `consul-dc1-${old}.keep`];
-    const kept = [...foreign, "consul-dc1-29990101T000000Z.snap"];
-    const pruned = [`consul-dc1-${old}`, `consul-dc1-${old}.${crypto.randomUUID()}.tmp`];
+    const kept = [...foreign, `consul-dc1-${old}`, "consul-dc1-29990101T000000Z.snap"];
+    const pruned = [`consul-dc1-${old}.${crypto.randomUUID()}.tmp`];
     for (const name of [...kept, ...pruned]) writeFileSync(join(backups, name), "");
     const schedule = `-hcl=snapshot_schedule { interval = "1s" retain = 2 path = "${backups}" }`;
     const servers = await startServers(
@@ -127,6 +130,32 @@ describe("scheduled snapshots in a folder", () => {
     );
     await agent.stop();
     assert.deepEqual(files(), [LastSuccess?.Name]);
+  });
+
+  it("survive a power failure: new folders and the file's name are synced", async (test) => {
+    const top = temporaryFolder();
+    const { host, crypto } = createRuntime({});
+    const { open } = promises;
+    const synced: string[] = [];
+    test.mock.method(promises, "open", async (path: string, flags: string) => {
+      const handle = await open(path, flags);
+      return Object.assign(handle, { sync: async () => void synced.push(path) });
+    });
+    const target = folderTarget(host, crypto, join(top, "a/b"));
+    await target.list("", new CancelSource());
+    assert.deepEqual(synced, [join(top, "a"), top]);
+    await target.write("one.snap", new Uint8Array(1), new CancelSource());
+    assert.equal(synced.at(-1), join(top, "a/b"));
+  });
+
+  it("need a restart after a change, which a reload says", async () => {
+    const file = join(temporaryFolder(), "agent.hcl");
+    writeFileSync(file, `snapshot_schedule { path = "${temporaryFolder()}" }`);
+    const agent = await start({ args: ["-dev", `-config-file=${file}`] });
+    writeFileSync(file, "");
+    await agent.consul(["reload"]);
+    await agent.said(/only after a restart: key=snapshot_schedule/);
+    await agent.stop();
   });
 
   it("are checked by consul validate", async () => {
