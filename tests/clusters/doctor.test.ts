@@ -1,5 +1,7 @@
 /** `consul doctor` finds each condition that docs/guides/doctor.md lists, on live agents. */
 import { writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { managementSecret } from "../support/acl.ts";
@@ -41,7 +43,59 @@ async function put(agent: RunningAgent, path: string, body: unknown = "", token 
   return JSON.parse(answer.body || "null");
 }
 
+/** Runs the command through a proxy that answers with the status and body that `change` returns. */
+async function throughProxy(
+  agent: RunningAgent,
+  args: readonly string[],
+  change: (path: string, body: string) => [number, string] | undefined,
+) {
+  const proxy = createServer(async ({ url = "" }, response) => {
+    const real = await agent.request("GET", url);
+    const [status, body] = change(url, real.body) ?? [real.status, real.body];
+    response.writeHead(status).end(body);
+  });
+  await new Promise<void>((listening) => proxy.listen(0, "127.0.0.1", listening));
+  const address = `-http-addr=127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+  return run(consulPath, ["doctor", address, ...args]).finally(() => proxy.close());
+}
+
 describe("consul doctor", () => {
+  it("gives no clean result if a path is missing, an answer is garbage, or the server is no agent", async (test) => {
+    const agent = await start(test);
+    await finds(agent, [insecure], /^No problems found/m);
+    for (const answer of [
+      [404, ""],
+      [200, "null"],
+      [200, "{}"],
+    ] as [number, string][]) {
+      const { code, stdout } = await throughProxy(agent, [insecure], (path) => (path.includes("/members") ? answer : undefined));
+      assert.deepEqual([code, stdout.includes("WARNING (api)")], [2, true], stdout);
+    }
+    const { code, stderr } = await throughProxy(agent, [], () => [200, "<html>\u001b[2J"]);
+    assert.deepEqual([code, /not the answer of an agent.*<html> \[2J/.test(stderr)], [1, true], stderr);
+  });
+
+  for (const [name, options, skip] of [
+    ["Proconsul", { args: ["-dev"] }, {}],
+    ["Consul", realConsul, withConsul],
+  ] as const)
+    it(`finds members that ${name} hides without saying so, whatever is skipped`, skip, async (test) => {
+      const policy = acls("deny").replace("initial_management", "master");
+      const server = await start(test, { ...options, args: [...options.args, "-node=seen", policy] });
+      const join = `-retry-join=127.0.0.1:${server.ports.serfLan}`;
+      await insist(
+        () => server.consul(["acl", "token", "list", root]),
+        ({ stdout }) => stdout.includes("Anonymous"),
+      );
+      const Rules = 'agent_prefix "" { policy = "read" } operator = "read" node "seen" { policy = "read" }';
+      await put(server, "acl/policy", { Name: "part", Rules });
+      await put(server, "acl/token/00000000-0000-0000-0000-000000000002", { Policies: [{ Name: "part" }] });
+      const skipped = "-skip=tls,gossip,backup,members,releases";
+      await finds(server, [skipped], /^No problems found/m);
+      await start(test, { args: ["-node=hidden", "-bind=127.0.0.1", `-data-dir=${temporaryFolder()}`, join], ready: /running/ });
+      await finds(server, [skipped], /ACLs hide members/);
+    });
+
   it("has no finding for a healthy cluster, and tells when a token sees too little or backups fail", async (test) => {
     const { servers, folder, createToken, start } = await secureCluster(test, 3);
     const token = `-token=${await createToken({ Policies: [{ Name: "builtin/global-read-only" }] })}`;
@@ -77,6 +131,7 @@ describe("consul doctor", () => {
     );
     await group.kill(group.servers[1]!);
     await finds(agent, [insecure], /CRITICAL \(quorum\): The cluster has no leader.* 1 of 3 voters .*Failed: s1, s2/);
+    await finds(agent, ["-skip=quorum"], /WARNING \(backup\): No snapshot is saved without a leader/);
   });
 
   it("finds ACLs, TLS and gossip encryption off, and prints JSON", async (test) => {
@@ -186,6 +241,21 @@ describe("consul doctor SERVICE", () => {
       );
       assert.equal(code, 2);
     });
+
+  it("recognizes every kind of address in DNS, and reports a DNS port that does not answer", async (test) => {
+    const agent = await start(test);
+    const instances = [
+      { Address: "2001:DB8::1" },
+      { Address: "Db.node.example.com" },
+      { Address: "10.0.0.1", TaggedAddresses: { lan_ipv4: { Address: "10.0.0.2", Port: 3 } } },
+    ];
+    for (const [at, instance] of instances.entries())
+      await put(agent, "agent/service/register", { ID: `\u009b${at}`, Name: "Web", Port: at + 1, ...instance });
+    await finds(agent, ["web", "-format=json"], /"Findings": \[\]/, /"ID": "\\u009b2"/);
+    const closed = `tcp://127.0.0.1:${(await freePorts(1))[0]}`;
+    const { stdout } = await throughProxy(agent, ["web"], (_, body) => [200, body.replace(/tcp:\/\/[\d.:]+/g, closed)]);
+    assert.match(stdout, /WARNING \(api\): DNS was not checked/);
+  });
 
   it("names the token for DNS, a failed sync at any agent, and a failed node", async (test) => {
     const server = await start(test, { args: ["-dev", "-node=server", acls("deny")] });

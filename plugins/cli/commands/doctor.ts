@@ -45,7 +45,7 @@ the policy builtin/global-read-only.`,
     const report = new Report();
     const agent = new AgentReader({ context, settings, api: new Api(context, settings), report });
     await orFail("Error reaching the agent", agent.connect());
-    await (service === undefined ? checkCluster(agent, report, skipped) : explainService(agent, report, service));
+    await (service === undefined ? checkCluster(agent, report, skipped) : report.attempt(explainService(agent, report, service)));
     say(context, formatReport(report, flags.format));
     return report.findings.length === 0 ? 0 : 2;
   },

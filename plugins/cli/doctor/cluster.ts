@@ -36,9 +36,18 @@ const mebibyte = 1024 * 1024;
 
 export async function checkCluster(agent: AgentReader, report: Report, skipped: readonly string[]): Promise<void> {
   const checks = Object.entries<Check>(clusterChecks).filter(([name]) => !skipped.includes(name));
-  await Promise.all(checks.map(([, check]) => check(agent, report)));
+  const all = [...checks.map(([, check]) => check), visibility];
+  await Promise.all(all.map((check) => report.attempt(check(agent, report))));
+}
+
+/** Says what the run cannot see. Several checks need all members, so `-skip` does not apply. */
+async function visibility(agent: AgentReader, report: Report): Promise<void> {
   const self = await agent.self();
   if (self) report.notes.push(`Certificates, memory and settings are those of the agent ${shown(self.Config.NodeName)} alone.`);
+  const seen = (await agent.read<Member[]>("/v1/agent/members"))?.length;
+  // Consul 1.8 does not mark a filtered answer, and no agent does for the anonymous token.
+  const isShort = self?.DebugConfig.ACLsEnabled && seen !== undefined && seen < Number(self.Stats.serf_lan?.members);
+  if (seen === 0 || isShort || agent.filtered.has("/v1/agent/members")) report.warning("token", "ACLs hide members.", needsToken);
 }
 
 const readMembers = async (agent: AgentReader) => (await agent.read<(Member & { Port: number })[]>("/v1/agent/members")) ?? [];
@@ -74,9 +83,7 @@ async function quorum(agent: AgentReader, report: Report): Promise<void> {
 }
 
 async function members(agent: AgentReader, report: Report): Promise<void> {
-  const all = await agent.read<Member[]>("/v1/agent/members");
-  const failed = failedMembers(all ?? []);
-  if (all?.length === 0 || agent.filtered.has("/v1/agent/members")) report.warning("token", "ACLs hide members.", needsToken);
+  const failed = failedMembers(await readMembers(agent));
   if (failed.length === 0) return;
   const fix = "Start them again, or check the network. Remove one that is gone for good: consul force-leave -prune NAME";
   report.warning("members", `Members have failed: ${listed(failed)}.`, fix);
@@ -210,7 +217,8 @@ async function memory(agent: AgentReader, report: Report): Promise<void> {
 }
 
 async function backup(agent: AgentReader, report: Report): Promise<void> {
-  if ((await agent.read<string>("/v1/status/leader")) === "") return void report.notes.push("Backups need a leader.");
+  if ((await agent.read<string>("/v1/status/leader")) === "")
+    return report.warning("backup", "No snapshot is saved without a leader.", "Restore the quorum.");
   const schedule = await agent.read<SnapshotSchedule>("/v1/operator/snapshot-schedule");
   if (schedule === null) report.notes.push("The agent does not report snapshots, so the age of the last backup is unknown.");
   if (!schedule) return;

@@ -6,12 +6,13 @@ import { formatIp, parseUnmappedIp, splitHostPort } from "../../../core/go/ip.ts
 import { type Address, parseAddress } from "../../../core/ports/net.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
+import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { AgentReader } from "./reader.ts";
 
 export interface DnsAnswer {
   /** Undefined if the instance is not in an answer that was too long to be whole. */
-  has(instance: { readonly node: string; readonly address: string; readonly port: number }): boolean | undefined;
+  has(instance: { readonly node: string; readonly addresses: readonly string[]; readonly port: number }): boolean | undefined;
 }
 
 const timeout: Millis = 5000;
@@ -20,6 +21,9 @@ const [noError, noSuchName] = [0, 3];
 /** An agent may leave out records of a longer answer without marking it as truncated. */
 const wholeAnswerMax = 500;
 
+/** The agent's DNS was asked, and has failed. */
+export class DnsFailure extends Error {}
+
 /** Rejects with the reason if the agent's DNS cannot be asked, or has an error. */
 export async function lookUpService(agent: AgentReader, name: string): Promise<DnsAnswer> {
   const config = (await agent.self())?.DebugConfig;
@@ -27,20 +31,26 @@ export async function lookUpService(agent: AgentReader, name: string): Promise<D
   const domain = (config.DNSDomain ?? "consul").replace(/\.$/, "");
   const query = /^[\w-]+$/.test(name) ? encodeQuery(`${name}.service.${domain}`, recordTypes.SRV) : undefined;
   if (query === undefined) throw new Error("the name of the service is no valid DNS label.");
-  const reply = await exchange(agent, dnsAddress(agent, config.DNSAddrs ?? []), query);
+  const reply = await exchange(agent, dnsAddress(agent, config.DNSAddrs ?? []), query).catch((error: unknown) => {
+    throw new DnsFailure(messageOf(error));
+  });
   const flags = word(reply, 2);
-  if (![noError, noSuchName].includes(flags & codeMask)) throw new Error(`it answers with the error code ${flags & codeMask}.`);
+  if (![noError, noSuchName].includes(flags & codeMask))
+    throw new DnsFailure(`it answers with the error code ${flags & codeMask}.`);
   const { answers, extras } = readMessage(reply);
   const addresses = new Map(extras.flatMap((record) => (record.kind === "address" ? [[record.name, record.address]] : [])));
   const isWhole = (flags & truncatedFlag) === 0 && answers.length < wholeAnswerMax;
   return {
-    has({ node, address, port }) {
-      const ip = parseUnmappedIp(address);
-      const wanted = ip === undefined ? address.toLowerCase().replace(/\.$/, "") : formatIp(ip);
+    has({ node, addresses: known, port }) {
+      const wanted = known.map((address) => {
+        const ip = parseUnmappedIp(address);
+        return ip === undefined ? address.toLowerCase().replace(/\.$/, "") : formatIp(ip);
+      });
       const isIt = (target: string) =>
-        target.includes(".node.")
+        wanted.includes(target) ||
+        (target.includes(".node.")
           ? target.startsWith(`${node.toLowerCase()}.node.`)
-          : [target, addresses.get(target)].includes(wanted);
+          : wanted.some((address) => address === addresses.get(target)));
       return (
         answers.some((record) => record.kind === "srv" && record.port === port && isIt(record.target)) ||
         (isWhole ? false : undefined)

@@ -17,12 +17,14 @@ import { type Report, shown } from "./report.ts";
 /** Longer than the 7 s for which an agent holds a request while it looks for a leader. */
 const requestTimeout: Millis = 15_000;
 const responseBytesMax = 256 * 1024 * 1024;
+/** Consul lacks it. Every agent has all other paths. */
+const optionalPath = "/v1/operator/snapshot-schedule";
 
 /** The parts of /v1/agent/self that are used. Consul 1.12 moved the settings of TLS. */
 export interface Self {
   readonly Config: { readonly NodeName: string; readonly Datacenter: string; readonly Server: boolean };
   readonly Member: { readonly Addr: string };
-  readonly Stats: { readonly serf_lan?: { readonly encrypted?: string } };
+  readonly Stats: { readonly serf_lan?: { readonly encrypted?: string; readonly members?: string } };
   readonly DebugConfig: {
     readonly ACLsEnabled?: boolean;
     readonly ACLDefaultPolicy?: string;
@@ -66,7 +68,8 @@ export class AgentReader {
   /** Rejects unless an agent answers. The status is 500 at a client agent without servers. */
   async connect(): Promise<void> {
     const response = await this.send("/v1/status/leader");
-    if (response.status !== 200 && response.status !== 500) throw unexpected(response);
+    const isAgent = response.status === 500 || (response.status === 200 && /^"[^"]*"\s*$/.test(text(response.body)));
+    if (!isAgent) throw new Error(`This is not the answer of an agent. Check -http-addr. ${shown(unexpected(response).message)}`);
   }
 
   /** Resolves with any status, and rejects if there is no answer. */
@@ -77,7 +80,7 @@ export class AgentReader {
   }
 
   /**
-   * Reads JSON, once for each path, and also without a leader. Null if the agent lacks the path.
+   * Reads JSON once for each path, also without a leader. Null if the agent lacks `optionalPath`.
    * Undefined after a failure, which is then in the report.
    */
   read<Answer>(path: string, query: QueryParameters = { stale: "" }): Promise<Answer | null | undefined> {
@@ -95,9 +98,12 @@ export class AgentReader {
       const { status, headers, body } = await this.send(path, query);
       if (headers["x-consul-results-filtered-by-acls"] === "true") this.filtered.add(path);
       // Autopilot answers with 429 and the usual body if a server is not healthy.
-      if (status === 200 || (status === 429 && path.endsWith("/autopilot/health"))) return JSON.parse(text(body));
-      if (status === 404 || status === 501) return null;
-      if (status !== 403) throw new Error(text(body));
+      if (status === 200 || (status === 429 && path.endsWith("/autopilot/health"))) {
+        const answer: unknown = JSON.parse(text(body));
+        if (answer !== null) return answer;
+      }
+      if ((status === 404 || status === 501) && path === optionalPath) return null;
+      if (status !== 403) throw new Error(`status ${status} ${text(body)}`);
       this.#report.warning("token", `The token may not read ${shown(path)}: ${shown(text(body))}`, needsToken);
     } catch (error) {
       const fix = "The checks that need it were not made. Fix the other problems, and see the agent's log: consul monitor";

@@ -1,4 +1,5 @@
 /** The result of `consul doctor`, for people and as JSON. */
+import { messageOf } from "../../../core/types/errors.ts";
 import { oneLine } from "../../../core/types/one-line.ts";
 
 interface Finding {
@@ -33,6 +34,12 @@ export class Report {
   warning(Check: string, Problem: string, Fix: string): void {
     this.findings.push({ Check, Severity: "warning", Problem, Fix });
   }
+
+  /** A check throws if an answer has another shape than an agent's. */
+  attempt(check: Promise<void>): Promise<void> {
+    const fix = "Make sure that -http-addr leads to an agent, and that no proxy changes its answers.";
+    return check.catch((error: unknown) => this.warning("api", `An answer was not understood: ${shown(messageOf(error))}`, fix));
+  }
 }
 
 const textLengthMax = 200;
@@ -58,7 +65,9 @@ export function spanText(millis: number): string {
 export function formatReport({ findings, notes, instances }: Report, format: "pretty" | "json"): string {
   const Findings = findings.toSorted((a, b) => a.Severity.localeCompare(b.Severity) || a.Check.localeCompare(b.Check));
   const Notes = notes.toSorted();
-  if (format === "json") return JSON.stringify({ Findings, Instances: instances, Notes }, null, 2);
+  // JSON leaves these control characters as they are, and terminals obey them.
+  const escaped = (json: string) => json.replace(/[\x7f-\x9f]/g, (control) => `\\u00${control.charCodeAt(0).toString(16)}`);
+  if (format === "json") return escaped(JSON.stringify({ Findings, Instances: instances, Notes }, null, 2));
   const answer = (isReturned: boolean | null) => (isReturned === null ? "unknown" : isReturned ? "yes" : "no");
   const paragraphs = [
     (instances ?? []).flatMap(({ ID, Node, DNS, Passing, Reasons }) => [

@@ -3,7 +3,7 @@ import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
 import { text } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { type CheckStatus, checkState, instanceState, serviceState } from "../../ui/extension.ts";
-import { type DnsAnswer, lookUpService } from "./dns.ts";
+import { type DnsAnswer, DnsFailure, lookUpService } from "./dns.ts";
 import type { AgentReader, Self } from "./reader.ts";
 import { type InstanceReport, listed, type Report, shown } from "./report.ts";
 
@@ -14,7 +14,12 @@ interface Check extends CheckStatus {
 
 interface Row {
   readonly Node: { readonly Node: string; readonly Address: string };
-  readonly Service: { readonly ID: string; readonly Address: string; readonly Port?: number };
+  readonly Service: {
+    readonly ID: string;
+    readonly Address: string;
+    readonly Port?: number;
+    readonly TaggedAddresses?: Readonly<Record<string, { readonly Address: string }>> | null;
+  };
   readonly Checks: readonly Check[];
 }
 
@@ -33,13 +38,14 @@ export async function explainService(agent: AgentReader, report: Report, name: s
     agent.read<Row[]>(path),
     agent.read<Record<string, { ID: string; Service: string }>>("/v1/agent/services"),
   ]);
-  if (rows === null) report.critical("api", "The agent does not answer health queries.", "Check -http-addr.");
   if (!rows) return;
   const dns = await lookUpService(agent, name).catch((error: unknown) => {
-    report.notes.push(`DNS was not checked: ${shown(messageOf(error))}`);
+    const problem = `DNS was not checked: ${shown(messageOf(error))}`;
+    if (error instanceof DnsFailure) report.warning("api", problem, "Run this where the agent's DNS port is reachable over TCP.");
+    else report.notes.push(problem);
     return undefined;
   });
-  const lags = await mapConcurrently(rows.slice(0, ownersMax), ownersAtOnceMax, (row) => unsyncedChecks(agent, row, self));
+  const lags = await mapConcurrently(rows.slice(0, ownersMax), ownersAtOnceMax, (row) => unsyncedChecks(agent, report, row));
   if (rows.length > ownersMax)
     report.notes.push(`Only ${ownersMax} of ${rows.length} instances were compared with their agents.`);
   const registered = rows.map((row, at) => explainInstance(row, { dns, self, unsynced: lags[at] ?? [] }));
@@ -64,6 +70,7 @@ export async function explainService(agent: AgentReader, report: Report, name: s
       self?.DebugConfig.ACLsEnabled ? dnsTokenFix : addressFix,
     );
   if (agent.filtered.has(path)) report.warning("token", "ACLs hide instances from this token.", readFix);
+  else if (self?.DebugConfig.ACLsEnabled) report.notes.push("Only the instances that the token may read are listed.");
   if (report.instances.length === 0) return reportAbsence(report, name, self);
   const states = rows.map(({ Checks }) => instanceState(Checks.map((check) => checkState(check))));
   const state = serviceState((wanted) => states.filter((one) => one === wanted).length);
@@ -104,9 +111,10 @@ function explainInstance({ Node, Service, Checks }: Row, { dns, self, unsynced }
   const onlyWarns = !Passing && Checks.every(({ Status }) => Status !== "critical");
   const isOnlyPassing = self?.DebugConfig.DNSOnlyPassing === true;
   const isEligible = Passing || (onlyWarns && !isOnlyPassing);
+  const tagged = Object.values(Service.TaggedAddresses ?? {}).map(({ Address }) => Address);
   // Another instance may have the same address and port, so a record alone proves nothing.
   const DNS = isEligible
-    ? (dns?.has({ node: Node.Node, address: Service.Address || Node.Address, port: Service.Port ?? 0 }) ?? null)
+    ? (dns?.has({ node: Node.Node, addresses: [Service.Address || Node.Address, ...tagged], port: Service.Port ?? 0 }) ?? null)
     : false;
   if (onlyWarns)
     reasons.push(isOnlyPassing ? "dns_config.only_passing leaves out warnings." : "DNS accepts warnings, but ?passing does not.");
@@ -132,16 +140,24 @@ function reasonOf(check: Check): string | undefined {
  * Names the checks whose status at their agent differs from that in the catalog. Consul answers
  * only for the agent that is asked, and Proconsul also for others.
  */
-async function unsyncedChecks(agent: AgentReader, { Node, Checks }: Row, self: Self | null | undefined): Promise<string[]> {
+async function unsyncedChecks(agent: AgentReader, report: Report, { Node, Checks }: Row): Promise<string[]> {
+  const self = await agent.self();
   if (!Checks.some(({ CheckID, Status }) => CheckID === "serfHealth" && Status === "passing")) return [];
   const atAgent = async (id: string): Promise<string | undefined> => {
     if (Node.Node === self?.Config.NodeName) return (await agent.read<Record<string, Check>>("/v1/agent/checks"))?.[id]?.Status;
     const { status, body } = await agent.send(`/v1/agent/on/${Node.Node}/check/runs/${id}`);
+    if (status === 403) report.warning("token", `The token may not read the check ${shown(id)} at ${shown(Node.Node)}.`, readFix);
+    else if (status !== 200 && status !== 404) throw new Error(text(body));
     return status === 200 ? JSON.parse(text(body)).Status : undefined;
   };
   const differences: string[] = [];
   for (const { CheckID, Status } of Checks.filter(({ Type }) => Type).slice(0, checksComparedMax)) {
-    const own = await atAgent(CheckID).catch(() => undefined);
+    const own = await atAgent(CheckID).catch((error: unknown) => {
+      report.notes.push(`The checks were not compared with the agent ${shown(Node.Node)}: ${shown(messageOf(error))}`);
+      return null;
+    });
+    // Each further check would wait as long for a frozen agent.
+    if (own === null) break;
     if (own !== undefined && own !== Status)
       differences.push(`Its agent has the check ${shown(CheckID)} as ${shown(own)}, but the catalog as ${shown(Status)}.`);
   }
