@@ -46,6 +46,12 @@ export function pause(millis: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => whenAborted(over.signal, resolve));
 }
 
+/** Settles as `promise` does, or resolves to undefined after a time. */
+export function within<Result>(promise: Promise<Result>, millis: number): Promise<Result | undefined> {
+  const waiting = new AbortController();
+  return Promise.race([promise, pause(millis, waiting.signal).then(() => undefined)]).finally(() => waiting.abort());
+}
+
 /** Pauses after a failure. The time is random, so that clients do not all return at once. */
 export function backOff(failures: number, signal?: AbortSignal): Promise<void> {
   return pause(Math.min(backoffMin * 2 ** failures, backoffMax) * (1 - Math.random() / 2), signal);

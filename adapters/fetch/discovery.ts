@@ -2,6 +2,7 @@
 import type { DiscoveryChain } from "../../core/connect/discovery-chain.ts";
 import { ConsulError } from "../client/errors.ts";
 import { pathTo, type Transport } from "../client/transport.ts";
+import { within } from "../client/waiting.ts";
 import { Endpoint } from "./balancer.ts";
 import { compileChain, defaultRouter, type Router, type Target } from "./routing.ts";
 import type { Watches } from "./watches.ts";
@@ -69,12 +70,14 @@ export class Discovery {
 
   /** Says why a target has no healthy instance. */
   async explain(target: Target, instances: Instances, list: "service" | "connect"): Promise<ConsulError> {
-    const { explanation, count } = instances;
-    if (count > 0) return new ConsulError("no-instance", `The service "${target.Service}" has no healthy instance`);
-    if (explanation && Date.now() - explanation.at < explanationAgeMax) return explanation.error;
-    const error = this.#explainEmpty(target, list);
-    instances.explanation = { at: Date.now(), error };
-    return error;
+    const last = instances.explanation;
+    if (instances.count > 0) return new ConsulError("no-instance", `The service "${target.Service}" has no healthy instance`);
+    // In a Worker, the promise of a request that has ended never settles, or workerd rejects it.
+    const isRecent = last && Date.now() - last.at < explanationAgeMax;
+    const shared = isRecent && (await within(last.error, explanationAgeMax).catch((error: unknown) => error));
+    if (shared instanceof ConsulError) return shared;
+    instances.explanation = { at: Date.now(), error: this.#explainEmpty(target, list) };
+    return instances.explanation.error;
   }
 
   /** A list is empty both if there is nothing and if the token may see nothing. */

@@ -1,7 +1,7 @@
 /** The last answers of blocking queries, which run for as long as calls use them. */
 import { ConsulError, isTemporary } from "../client/errors.ts";
 import type { RequestOptions, Transport } from "../client/transport.ts";
-import { pause } from "../client/waiting.ts";
+import { pause, within } from "../client/waiting.ts";
 import { watch } from "../client/watch.ts";
 
 /** Each watch has a connection, and by default an agent accepts 200 from one address. */
@@ -41,6 +41,8 @@ interface Entry {
   usedAt: number;
 }
 
+const isAlive = (run: Run | undefined): boolean => run !== undefined && Date.now() - run.tickedAt < silenceMax;
+
 export class Watches {
   readonly #entries = new Map<string, Entry>();
   readonly #running = new Set<Entry>();
@@ -57,15 +59,17 @@ export class Watches {
   /** Rejects if the token is refused, or if no agent has ever answered. */
   async latest<Body, State>(key: string, source: () => Source<Body, State>): Promise<State> {
     const entry = this.#entries.get(key) ?? this.#add(key);
-    const now = Date.now();
-    entry.usedAt = now;
-    const run = entry.run && now - entry.run.tickedAt < silenceMax ? entry.run : this.#start(entry, source());
-    if (!run.hasHeard) {
+    const began = Date.now();
+    entry.usedAt = began;
+    // There may be no room for a run yet. One may fall silent, and workerd then rejects `heard`.
+    for (let run: Run | undefined; !run?.hasHeard; ) {
+      run = isAlive(entry.run) ? entry.run : this.#start(entry, source());
+      if (run?.hasHeard) break;
       const { addresses, timeout } = this.#transport;
       const waitMax = entry.state === undefined ? timeout * addresses.length + tickInterval : refreshWaitMax;
-      const waiting = new AbortController();
-      await Promise.race([run.heard, pause(run.startedAt + waitMax - now, waiting.signal)]);
-      waiting.abort();
+      const left = Math.min(began, run?.startedAt ?? began) + waitMax - Date.now();
+      if (left <= 0) break;
+      await (run ? within(run.heard, Math.min(left, tickInterval)).catch(() => (run!.tickedAt = 0)) : pause(tickInterval));
     }
     if (entry.state !== undefined) return entry.state as State;
     throw entry.failure ?? new ConsulError("unavailable", `The watch of ${source().path} ended without an answer`);
@@ -102,9 +106,14 @@ export class Watches {
     }
   }
 
-  #start<Body, State>(entry: Entry, source: Source<Body, State>): Run {
+  /** Starts nothing while all watches wait for their first answer, because calls wait for them. */
+  #start<Body, State>(entry: Entry, source: Source<Body, State>): Run | undefined {
     this.#end(entry);
-    if (this.#running.size >= runningMax) this.#end([...this.#running].reduce((a, b) => (b.usedAt < a.usedAt ? b : a)));
+    if (this.#running.size >= runningMax) {
+      const spare = [...this.#running].filter(({ run }) => run?.hasHeard || !isAlive(run));
+      if (spare.length === 0) return undefined;
+      this.#end(spare.reduce((a, b) => (b.usedAt < a.usedAt ? b : a)));
+    }
     this.#running.add(entry);
     let resolve!: () => void;
     const heard = new Promise<void>((settle) => (resolve = settle));

@@ -110,6 +110,15 @@ describe("proconsul/fetch", () => {
     );
   });
 
+  it("serves simultaneous first calls of more services than it has watches for", async () => {
+    await using own = await createAgent({ config: { connect: { enabled: true }, limits: { http_max_conns_per_client: 1000 } } });
+    using site = createSite(own.url!);
+    const { port } = await site.start("many", "many");
+    const names = Array.from({ length: 80 }, (_, at) => `many${at}`);
+    await Promise.all(names.map((name) => site.list(name, name, port)));
+    assert.deepEqual(new Set(await Promise.all(names.map((name) => site.said(`http://${name}/`)))), new Set(["many"]));
+  });
+
   for (const enabled of [true, false])
     it(`tells denied access from an unknown service, and shows no instance the token, with Connect ${enabled}`, async () => {
       const acl = { enabled: true, default_policy: "deny", tokens: { initial_management: "root" } };

@@ -10,7 +10,7 @@ import { createSite } from "../adapters/fetch/suite.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { root, temporaryFolder } from "../support/program.ts";
-import { insist } from "../support/wait-limit.ts";
+import { insist, waitLimit } from "../support/wait-limit.ts";
 import { startWorkerd } from "../support/workerd.ts";
 
 const config = `using Workerd = import "/workerd/workerd.capnp";
@@ -21,6 +21,18 @@ const config :Workerd.Config = (
     (name = "main", worker = (
       compatibilityDate = "2024-11-11",
       modules = [(name = "worker", esModule = embed "worker.js"), (name = "client", esModule = embed "client.js")]))]);`;
+
+async function startWorker(source: string) {
+  const cwd = temporaryFolder();
+  const worker = `import { createClient } from "client";${source}`;
+  const files = { "config.capnp": config, "worker.js": worker, "client.js": readFileSync(join(root, "dist/fetch.mjs")) };
+  for (const [file, text] of Object.entries(files)) writeFileSync(join(cwd, file), text);
+  const workerd = await startWorkerd(cwd);
+  return {
+    ask: async (path: string) => (await fetch(`${workerd.url}/${path}`)).text(),
+    [Symbol.asyncDispose]: async () => void (await workerd.kill()),
+  };
+}
 
 describe("the built proconsul/fetch", () => {
   let agent: AgentHandle;
@@ -39,27 +51,37 @@ describe("the built proconsul/fetch", () => {
     using site = createSite(agent.url!);
     const [first, dead] = [await site.start("origin", "first"), await site.start("origin", "dead")];
     dead.kill();
-    const worker = `import { createClient } from "client";
-const consul = createClient("${agent.url}");
-export default { fetch: ({ url }) => consul.fetch("http:/" + new URL(url).pathname).catch(({ code }) => new Response(code)) };`;
-    const cwd = temporaryFolder();
-    const files = { "config.capnp": config, "worker.js": worker, "client.js": readFileSync(join(root, "dist/fetch.mjs")) };
-    for (const [file, text] of Object.entries(files)) writeFileSync(join(cwd, file), text);
-    const workerd = await startWorkerd(cwd);
-    try {
-      const ask = async (name: string) => (await fetch(`${workerd.url}/${name}`)).text();
-      assert.deepEqual(new Set(await Promise.all(Array.from({ length: 20 }, () => ask("origin")))), new Set(["first"]));
-      assert.equal(await ask("localhost"), "unknown-service");
-      await site.start("origin", "second");
-      first.kill();
-      await insist(
-        () => ask("origin"),
-        (text) => text === "second",
-      );
-    } finally {
-      await workerd.kill();
-    }
+    await using workerd = await startWorker(`const consul = createClient("${agent.url}");
+export default { fetch: ({ url }) => consul.fetch("http:/" + new URL(url).pathname).catch(({ code }) => new Response(code)) };`);
+    const { ask } = workerd;
+    assert.deepEqual(new Set(await Promise.all(Array.from({ length: 20 }, () => ask("origin")))), new Set(["first"]));
+    assert.equal(await ask("localhost"), "unknown-service");
+    await site.start("origin", "second");
+    first.kill();
+    await insist(
+      () => ask("origin"),
+      (text) => text === "second",
+    );
   });
+
+  for (const [path, name, expected] of [
+    ["/v1/discovery-chain/", "orphan", "orphan"],
+    ["/v1/catalog/services", "nobody", "unknown-service"],
+  ] as const)
+    it(`answers a Worker's call although the request that asked for ${path} has ended`, async () => {
+      using site = createSite(agent.url!);
+      await site.start("orphan", "orphan");
+      await using workerd = await startWorker(`let reached;
+const consul = createClient({ address: "${agent.url}", timeout: ${waitLimit}, fetch(url, init) {
+  if (!reached || !url.includes("${path}")) return fetch(url, init);
+  reached = void reached();
+  return new Promise(() => {});
+} });
+const call = () => consul.fetch("http://${name}/").catch((error) => new Response(error.code ?? error.stack));
+const leave = () => new Promise((resolve) => { reached = () => resolve(new Response("left")); call(); });
+export default { fetch: ({ url }) => (url.endsWith("/leave") ? leave() : call()) };`);
+      assert.deepEqual([await workerd.ask("leave"), await workerd.ask("stay")], ["left", expected]);
+    });
 
   it("lets a process that has called the mesh exit by itself", async () => {
     using site = createSite(agent.url!);
