@@ -2,10 +2,10 @@
 import { ConsulError } from "../client/errors.ts";
 import { register, type Registration } from "../client/register.ts";
 import type { Transport } from "../client/transport.ts";
-import { pause } from "../client/waiting.ts";
+import { within } from "../client/waiting.ts";
 import type { HttpServer, ServerRegistrationOptions } from "./types.ts";
 
-/** After a signal, running requests get this long. */
+/** After a signal, the agent gets this long, and then running requests do. */
 const drainTimeMax = 5000;
 /** With the exit codes that a shell reports for them. */
 const signals = { SIGINT: 130, SIGTERM: 143 } as const;
@@ -22,7 +22,6 @@ interface AnyServer {
   readonly addr?: Bound;
   readonly listening?: boolean;
   once?(event: string, listener: (error?: unknown) => void): unknown;
-  off?(event: string, listener: (error?: unknown) => void): unknown;
   close?(...given: unknown[]): unknown;
   stop?(...given: unknown[]): unknown;
   shutdown?(...given: unknown[]): unknown;
@@ -76,20 +75,12 @@ export async function registerServer(
 
 /** Leaves out the address of a server that listens on all, so that the agent's applies. */
 async function boundOf(server: AnyServer, timeout: number): Promise<{ readonly address?: string; readonly port: number }> {
-  if (server.listening === false) await listening(server, timeout);
+  if (server.listening === false) await within(new Promise((wake) => server.once?.("listening", wake)), timeout);
   const bound = server.addr ?? (typeof server.address === "function" ? server.address() : server.address);
   if (typeof bound !== "object" || !bound?.port)
     throw new ConsulError("invalid", "The server does not listen on a TCP port. Call listen() before register()");
   const address = bound.address ?? bound.hostname;
   return { port: bound.port, ...(address && address !== "0.0.0.0" && address !== "::" && { address }) };
-}
-
-async function listening(server: AnyServer, timeout: number): Promise<void> {
-  const waiting = new AbortController();
-  const wake = (): void => waiting.abort();
-  server.once?.("listening", wake);
-  await pause(timeout, waiting.signal);
-  server.off?.("listening", wake);
 }
 
 function admit(member: Member): void {
@@ -108,8 +99,10 @@ function dismiss(member: Member): void {
 async function onSignal(name: string): Promise<void> {
   const isOnlyListener = process.listenerCount(name) === 1;
   const leaving = [...members];
-  await Promise.all(leaving.map(({ leave }) => leave()));
+  // Other listeners may follow the same rule, as signal-exit does. Then none would end the process.
+  if (!isOnlyListener) leaving.forEach(dismiss);
+  await within(Promise.all(leaving.map(({ leave }) => leave())), drainTimeMax);
   if (!isOnlyListener) return;
-  await Promise.race([Promise.allSettled(leaving.map(({ drain }) => drain())), pause(drainTimeMax)]);
+  await within(Promise.allSettled(leaving.map(({ drain }) => drain())), drainTimeMax);
   process.exit(signals[name as keyof typeof signals]);
 }

@@ -94,6 +94,23 @@ export default { fetch: ({ url }) => (url.endsWith("/leave") ? leave() : call())
     assert.deepEqual(await once(child, "exit"), [0, null]);
   });
 
+  it("ends on SIGTERM beside a listener that also exits only if it is alone", async () => {
+    using site = createSite(agent.url!);
+    const child = startProgram(`import { createServer } from "node:http";
+process.on("SIGTERM", () => process.listenerCount("SIGTERM") === 1 && process.exit(7));
+await createClient().register(createServer().listen(0), { name: "polite", id: "polite" });
+process.kill(process.pid, "SIGTERM");`);
+    assert.deepEqual(await once(child, "exit"), [7, null]);
+    await site.put("/v1/agent/service/deregister/polite", {}).catch(() => {});
+  });
+
+  it("ends on SIGTERM while its first check hangs", async () => {
+    const child = startProgram(`import { createServer } from "node:http";
+const check = () => new Promise(() => process.kill(process.pid, "SIGTERM"));
+createClient().register(createServer().listen(0), { name: "stuck", check });`);
+    assert.deepEqual(await once(child, "exit"), [143, null]);
+  });
+
   it("deregisters on SIGTERM, finishes the running request, and exits", async () => {
     using site = createSite(agent.url!);
     const child = startProgram(`import { createServer } from "node:http";
