@@ -2,7 +2,7 @@
 import { CancelSource } from "../../core/time/cancel-source.ts";
 import type { ClientOptions } from "../client/client.ts";
 import { isTemporary } from "../client/errors.ts";
-import { pause } from "../client/waiting.ts";
+import { within } from "../client/waiting.ts";
 import type { MeshSender } from "../fetch/sending.ts";
 import { ConnectionPool } from "../shared/http-pool.ts";
 import { idlePerInstanceMax, send } from "./connect.ts";
@@ -23,8 +23,11 @@ export function createMeshSender(as: string, consul: ClientOptions): MeshSender 
   let last: Joined | undefined;
 
   function rejoin(): Promise<Joined> {
-    const attempt = join(as, { consul }).then(
-      (joined) => (last = joined),
+    const attempt = join(as, { consul });
+    joining = attempt;
+    const outcome = attempt.then(
+      // After `rest`, nothing renews these certificates, so they must not replace newer ones.
+      (joined) => (last = (joining !== attempt && last) || joined),
       (error: unknown) => {
         if (joining === attempt) joining = ready = undefined;
         if (!isTemporary(error)) last = undefined;
@@ -32,11 +35,8 @@ export function createMeshSender(as: string, consul: ClientOptions): MeshSender 
         throw error;
       },
     );
-    joining = attempt;
     const previous = last;
-    if (!previous) return attempt;
-    const waiting = new AbortController();
-    return Promise.race([attempt, pause(refreshWaitMax, waiting.signal).then(() => previous)]).finally(() => waiting.abort());
+    return previous ? within(outcome, refreshWaitMax).then((joined) => joined ?? previous) : outcome;
   }
   function clearPools(): void {
     for (const pool of pools.values()) pool.clear();

@@ -3,6 +3,7 @@ import { after, before } from "node:test";
 import { Hono } from "hono";
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import type { HttpServer } from "../../adapters/mesh/fetch.ts";
+import { createMeshSender } from "../../adapters/mesh/sender.ts";
 import { cases, codeOf, createSite } from "../adapters/fetch/suite.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -117,6 +118,24 @@ describe("proconsul/fetch", () => {
     const names = Array.from({ length: 80 }, (_, at) => `many${at}`);
     await Promise.all(names.map((name) => site.list(name, name, port)));
     assert.deepEqual(new Set(await Promise.all(names.map((name) => site.said(`http://${name}/`)))), new Set(["many"]));
+  });
+
+  it("keeps renewing certificates when a request from before a rest fails late", async () => {
+    const requests = countRequests();
+    let fail: ((error: Error) => void) | undefined;
+    const sender = createMeshSender("late", {
+      address: agent.url!,
+      timeout: waitLimit,
+      fetch: (url, init) => (fail ? requests.fetch(url, init) : new Promise((_, reject) => (fail = reject))),
+    });
+    const overtaken = sender.prepare();
+    await insist(async () => fail, Boolean);
+    sender.rest();
+    await sender.prepare();
+    fail!(new Error("lost"));
+    await overtaken;
+    await fetch(`${agent.url}/v1/status/leader`).then((response) => response.text());
+    await insist(async () => requests.open >= 2, Boolean).finally(sender.rest);
   });
 
   for (const enabled of [true, false])
