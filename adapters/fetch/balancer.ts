@@ -22,6 +22,8 @@ export class Endpoint {
   /** Of the round robin. It begins at random, so that clients begin with different ones. */
   credit = Math.random();
   ejectedUntil = 0;
+  answeredAt = 0;
+  probing: Promise<unknown> | undefined;
   #failures = 0;
   #ejections = 0;
 

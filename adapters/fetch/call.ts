@@ -4,18 +4,21 @@ import { abortable, pause } from "../client/waiting.ts";
 import { type Endpoint, hashKeyOf, pick } from "./balancer.ts";
 import type { Discovery, Instances } from "./discovery.ts";
 import { changeHeaders, type Plan, type Target } from "./routing.ts";
-import { fetchOnce, initOf, isConnectFailure, isReplayable, type MeshSender } from "./sending.ts";
+import { fetchOnce, initOf, isConnectFailure, isReplayable, type MeshSender, type Probe } from "./sending.ts";
 
 const retriesDefault = 3;
 const retriesMax = 10;
 /** The longest pause before an instance gets the same request again. */
 const repeatPauseMax = 50;
+/** `fetch` has no time limit for connecting alone. So an instance this quiet is probed first. */
+const quietMax = 1000;
 /** RFC 9110, section 9.2.2. */
 const idempotentMethods = new Set(["GET", "HEAD", "OPTIONS", "PUT", "DELETE"]);
 
 interface Caller {
   readonly discovery: Discovery;
   readonly mesh: MeshSender | undefined;
+  readonly probe: Probe | undefined;
   readonly plaintext: readonly string[];
 }
 
@@ -93,7 +96,12 @@ async function attempts(caller: Caller, call: Call): Promise<Response> {
     const request = secure && new Request(`https://${url.hostname}${path}`, init);
     endpoint.active++;
     try {
-      const response = await (request ? secure(service, endpoint, request) : plain(`http://${endpoint.host}${path}`, init));
+      if (!secure && caller.probe && Date.now() - endpoint.answeredAt > quietMax)
+        endpoint.probing ??= caller.probe(endpoint, plan.connectTimeout).finally(() => (endpoint.probing = undefined));
+      if (endpoint.probing) await unlessAborted(endpoint.probing, signal);
+      const plainUrl = `http://${endpoint.host}${path}`;
+      const response = await (request ? secure(service, endpoint, request, plan.connectTimeout) : plain(plainUrl, init));
+      endpoint.answeredAt = Date.now();
       if (response.status >= 500) endpoint.fail();
       else endpoint.succeed();
       if (isLast || !isIdempotent || !asksForRetry(plan, response.status)) return response;

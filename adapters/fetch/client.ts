@@ -4,7 +4,7 @@ import { ConsulError } from "../client/errors.ts";
 import { createTransport } from "../client/transport.ts";
 import { call } from "./call.ts";
 import { Discovery } from "./discovery.ts";
-import type { MeshSender } from "./sending.ts";
+import type { MeshSender, Probe } from "./sending.ts";
 import { registerServer } from "./servers.ts";
 import type { FetchClient, FetchClientOptions, HttpServer, ServerRegistrationOptions } from "./types.ts";
 import { Watches } from "./watches.ts";
@@ -14,6 +14,7 @@ const idleTimeoutDefault = 10_000;
 export function createFetchClient(
   given: FetchClientOptions | string,
   createMeshSender?: (as: string, options: FetchClientOptions) => MeshSender,
+  probe?: Probe,
 ): FetchClient {
   const options = typeof given === "string" ? { address: given } : given;
   const { as, plaintext = [], idleTimeout = idleTimeoutDefault } = options;
@@ -29,7 +30,7 @@ export function createFetchClient(
   const watches = new Watches(transport, idleTimeout, () => sender?.rest());
   // A call that `close` has overtaken must not leave the watches of the certificates running.
   const mesh = sender && { ...sender, prepare: () => sender.prepare().finally(() => watches.checkIdle()) };
-  const caller = { discovery: new Discovery(transport, watches), mesh, plaintext };
+  const caller = { discovery: new Discovery(transport, watches), mesh, probe, plaintext };
   const close = (): void => watches.stop();
   return {
     ...client,

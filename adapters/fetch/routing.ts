@@ -8,6 +8,7 @@ import { ConsulError } from "../client/errors.ts";
 
 /** Steps of this size spread any run of requests evenly over the weights of a splitter. */
 const goldenRatio = (Math.sqrt(5) - 1) / 2;
+const connectTimeoutDefault = 5000;
 
 interface Changes {
   readonly RequestHeaders?: HeaderChanges;
@@ -24,6 +25,7 @@ export interface Plan {
   readonly destination?: Route["Destination"];
   /** In milliseconds. 0 is no limit. */
   readonly timeout: number;
+  readonly connectTimeout: number;
   /** Replaces the path of the URL. */
   readonly path?: string | undefined;
   /** Those of the split come before those of the route, as in Envoy. */
@@ -43,7 +45,7 @@ type Match = HttpMatch & { readonly CaseInsensitive?: boolean };
 
 /** For a cluster without Connect, which has no chains. */
 export function defaultRouter(name: string): Router {
-  const plan = { targets: [{ ID: name, Service: name }], timeout: 0, changes: [] };
+  const plan = { targets: [{ ID: name, Service: name }], timeout: 0, connectTimeout: connectTimeoutDefault, changes: [] };
   return () => plan;
 }
 
@@ -59,9 +61,10 @@ export function compileChain(chain: DiscoveryChain): Router {
 function compileNode(chain: DiscoveryChain, node: ChainNode, at: (name: string) => Router): Router {
   switch (node.Type) {
     case "resolver": {
-      const { Target, Failover, RequestTimeout } = node.Resolver;
+      const { Target, Failover, RequestTimeout, ConnectTimeout } = node.Resolver;
       const targets = [Target, ...(Failover?.Targets ?? [])].map((id) => chain.Targets[id]!);
-      const plan = { targets, balancer: node.LoadBalancer, timeout: millisOf(RequestTimeout), changes: [] };
+      const connectTimeout = millisOf(ConnectTimeout) || connectTimeoutDefault;
+      const plan = { targets, balancer: node.LoadBalancer, timeout: millisOf(RequestTimeout), connectTimeout, changes: [] };
       return () => plan;
     }
     case "splitter": {

@@ -8,12 +8,15 @@ const causesMax = 4;
 /** Mutual TLS, which adapters/mesh provides. */
 export interface MeshSender {
   /** Rejects with a `ConsulError` if the agent gives no certificate. */
-  prepare(): Promise<(service: string, endpoint: Endpoint, request: Request) => Promise<Response>>;
+  prepare(): Promise<(service: string, endpoint: Endpoint, request: Request, connectTimeout: number) => Promise<Response>>;
   /** Whether an attempt failed before its handshake was complete. */
   isConnectFailure(error: unknown): boolean;
   /** Stops the renewal of certificates, and closes idle connections. */
   rest(): void;
 }
+
+/** Rejects if an instance neither accepts nor refuses a connection in time. */
+export type Probe = (endpoint: Endpoint, timeout: number) => Promise<unknown>;
 
 /** Whether an error of `fetch` proves that no connection was made. workerd's does not. */
 export function isConnectFailure(error: unknown, depth = 0): boolean {

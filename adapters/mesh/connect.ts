@@ -42,6 +42,7 @@ export async function openUpstream(name: string, options: ConnectOptions): Promi
 interface Way extends Joined {
   readonly pool: ConnectionPool;
   readonly name: string;
+  readonly connectTimeout?: number;
   find(): Promise<readonly Target[]>;
   /** Hears that no target completed a handshake. */
   onUnreachable?(): void;
@@ -79,7 +80,8 @@ export async function send(way: Way, request: Request): Promise<Response> {
  * A client whose URLs are paths. Each target gets its own exchange, so that the pool keeps a
  * connection under the instance at its other end, and uses it only while that one is healthy.
  */
-function firstReachable({ mesh, runtime, pool, onUnreachable }: Way, targets: readonly Target[], cancel: Cancel): HttpClient {
+function firstReachable(way: Way, targets: readonly Target[], cancel: Cancel): HttpClient {
+  const { mesh, runtime, pool, onUnreachable, connectTimeout = timeoutDefault } = way;
   return {
     async request(request) {
       let firstFailure: unknown;
@@ -87,7 +89,7 @@ function firstReachable({ mesh, runtime, pool, onUnreachable }: Way, targets: re
         let isDialing = false;
         const connect = async () => {
           isDialing = true;
-          const stream = await mesh.dial([target], timeoutDefault, cancel);
+          const stream = await mesh.dial([target], connectTimeout, cancel);
           isDialing = false;
           return stream;
         };

@@ -1,6 +1,8 @@
 /** `proconsul/fetch` on Node, Bun and Deno: adapters/fetch, with mutual TLS. */
+import { connect } from "node:net";
+import { within } from "../client/waiting.ts";
 import { createFetchClient } from "../fetch/client.ts";
-import type { MeshSender } from "../fetch/sending.ts";
+import type { MeshSender, Probe } from "../fetch/sending.ts";
 import type { FetchClient, FetchClientOptions } from "../fetch/types.ts";
 
 export { ConsulError } from "../client/errors.ts";
@@ -8,8 +10,15 @@ export type { FetchClient, FetchClientOptions, HttpServer, ServerRegistrationOpt
 
 /** Makes a client from options or from an address. Sends nothing yet. */
 export function createClient(options: FetchClientOptions | string = {}): FetchClient {
-  return createFetchClient(options, loadedAtFirstCall);
+  return createFetchClient(options, loadedAtFirstCall, probe);
 }
+
+const probe: Probe = async ({ address: host, port }, timeout) => {
+  const socket = connect({ host, port });
+  const heard = new Promise((resolve) => socket.on("connect", () => resolve(true)).on("error", resolve));
+  if (await within(heard, timeout).finally(() => socket.destroy())) return;
+  throw Object.assign(new Error(`no connection within the ConnectTimeout of ${timeout} ms`), { syscall: "connect" });
+};
 
 function loadedAtFirstCall(as: string, options: FetchClientOptions): MeshSender {
   let sender: MeshSender | undefined;

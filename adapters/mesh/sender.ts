@@ -11,11 +11,11 @@ import { join, type Joined } from "./join.ts";
 const poolsMax = 256;
 /** After a rest, a call waits this long for new certificates, and then uses the last ones. */
 const refreshWaitMax = 1000;
+const connectFailures = new WeakSet<object>();
 
 export function createMeshSender(as: string, consul: ClientOptions): MeshSender {
   /** By identity, because a connection proves only the name for which it was dialed. */
   const pools = new Map<string, ConnectionPool>();
-  const connectFailures = new WeakSet<object>();
   /** Requests outlive the watches of the certificates. */
   const leaving = new CancelSource();
   let joining: Promise<Joined> | undefined;
@@ -54,7 +54,7 @@ export function createMeshSender(as: string, consul: ClientOptions): MeshSender 
       ready ??= rejoin();
       const waitedFor = await ready;
       const joined = last ?? waitedFor;
-      return async (service, { address: host, port, datacenter }, request) => {
+      return async (service, { address: host, port, datacenter }, request, connectTimeout) => {
         let isUnsent = false;
         const identity = `${datacenter} ${service}`;
         const pool = poolOf(identity, joined);
@@ -62,6 +62,7 @@ export function createMeshSender(as: string, consul: ClientOptions): MeshSender 
           ...joined,
           leaving,
           pool,
+          connectTimeout,
           name: service,
           find: async () => [{ address: { host, port }, service, datacenter }],
           onUnreachable: () => (isUnsent = true),

@@ -2,6 +2,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
+import { connect } from "node:net";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
@@ -82,6 +83,36 @@ const leave = () => new Promise((resolve) => { reached = () => resolve(new Respo
 export default { fetch: ({ url }) => (url.endsWith("/leave") ? leave() : call()) };`);
       assert.deepEqual([await workerd.ask("leave"), await workerd.ask("stay")], ["left", expected]);
     });
+
+  it("gives up an instance that drops packets after its ConnectTimeout, with and without TLS", async () => {
+    // The kernel drops connection attempts once the backlog of a blocked process is full.
+    const hole = spawn(process.execPath, [
+      "-e",
+      `const server = require("node:net").createServer();
+server.listen({ port: 0, host: "127.0.0.1", backlog: 1 }, () => {
+  require("node:fs").writeSync(1, String(server.address().port));
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ${waitLimit});
+  process.exit();
+});`,
+    ]);
+    const port = Number(`${await once(hole.stdout, "data")}`);
+    const backlog = [1, 2, 3].map(() => connect(port, "127.0.0.1").on("error", () => {}));
+    try {
+      await once(backlog[0]!, "connect");
+      using site = createSite(agent.url!, { as: "web", plaintext: ["hole", "rescue"] });
+      await site.list("hole", "hole", port);
+      await site.list("meshed-hole", "meshed-hole", port, { Connect: { Native: true } });
+      await site.start("rescue", "rescue");
+      for (const name of ["hole", "meshed-hole"]) {
+        await site.configure("service-resolver", name, { ConnectTimeout: "200ms", Failover: { "*": { Service: "rescue" } } });
+        // The limit of Node's own `fetch`, and the default of the mesh, is 10 s.
+        assert.equal(await site.said(`http://${name}/`, { method: "POST", signal: AbortSignal.timeout(9000) }), "rescue");
+      }
+    } finally {
+      for (const socket of backlog) socket.destroy();
+      hole.kill("SIGKILL");
+    }
+  });
 
   it("lets a process that has called the mesh exit by itself", async () => {
     using site = createSite(agent.url!);
