@@ -76,6 +76,72 @@ describe("proconsul/fetch", () => {
     assert.equal((await site.consul.fetch("http://sticky/")).headers.get("seen"), "yes");
   });
 
+  for (const [Policy, Field] of [
+    ["maglev", "cookie"],
+    ["ring_hash", "query_parameter"],
+  ])
+    it(`keeps a ${Field} with one instance under ${Policy}`, async () => {
+      using site = createSite(agent.url!);
+      const name = `by-${Field!.slice(0, 5)}`;
+      for (const id of ["1", "2"]) await site.start(name, name + id, {}, (_, response) => response.end(id));
+      await site.configure("service-defaults", name, { Protocol: "http" });
+      await site.configure("service-resolver", name, { LoadBalancer: { Policy, HashPolicies: [{ Field, FieldValue: "user" }] } });
+      const ask = (user: number, other: number) =>
+        Field === "cookie"
+          ? site.said(`http://${name}/?user=${other}`, { headers: { cookie: `superuser=${other}; user=${user}` } })
+          : site.said(`http://${name}/?superuser=${other}&user=${user}`, { headers: { cookie: `user=${other}` } });
+      const pairs = new Set<string>();
+      for (let user = 0; user < 40; user++) pairs.add((await ask(user, user)) + (await ask(user, user + 1)));
+      assert.deepEqual([...pairs].sort(), ["11", "22"]);
+    });
+
+  it("picks at random under random, and avoids a busy instance under least_request", async () => {
+    using site = createSite(agent.url!);
+    let hold: ((release: () => void) => void) | undefined;
+    for (const Policy of ["random", "least_request"]) {
+      const name = Policy.split("_")[0]!;
+      for (const id of ["a", "b"])
+        await site.start(name, name + id, {}, ({ url }, response) =>
+          url === "/" ? response.end(id) : hold!(() => response.end(id)),
+        );
+      await site.configure("service-defaults", name, { Protocol: "http" });
+      await site.configure("service-resolver", name, { LoadBalancer: { Policy } });
+    }
+    let order = "";
+    while (order.length < 60) order += await site.said("http://random/");
+    assert.ok(/aa|bb/.test(order) && /ab|ba/.test(order), order);
+
+    const held = new Promise<() => void>((resolve) => (hold = resolve));
+    const busy = site.said("http://least/hold");
+    const release = await held;
+    const counts = await site.count("http://least/", 20);
+    release();
+    assert.deepEqual(counts, { [(await busy) === "a" ? "b" : "a"]: 20 });
+  });
+
+  it("retries the statuses of a route's RetryOn, but never for a POST", async () => {
+    using site = createSite(agent.url!);
+    let arrivals = 0;
+    await site.start("moody", "moody", {}, ({ url }, response) => {
+      arrivals++;
+      response.writeHead(Number(url!.slice(-3))).end();
+    });
+    const retried = { "5xx": [500, 502, 504], "gateway-error": [502, 504], "retriable-4xx": [409] };
+    const Routes = Object.keys(retried).map((condition) => ({
+      Match: { HTTP: { PathPrefix: `/${condition}` } },
+      Destination: { RetryOn: [condition], NumRetries: 1 },
+    }));
+    await site.configure("service-defaults", "moody", { Protocol: "http" });
+    await site.configure("service-router", "moody", { Routes });
+    for (const [condition, statuses] of Object.entries(retried))
+      for (const status of [404, 409, 500, 502, 504])
+        for (const method of ["GET", "POST"]) {
+          arrivals = 0;
+          await site.said(`http://moody/${condition}/${status}`, { method });
+          assert.equal(arrivals, method === "GET" && statuses.includes(status) ? 2 : 1, `${method} ${condition} ${status}`);
+        }
+  });
+
   it("fails over to another datacenter", async () => {
     using site = createSite(agent.url!);
     const [wan] = await site.consul.request<{ Addr: string; Port: number }[]>("/v1/agent/members", { query: { wan: 1 } });
