@@ -2,6 +2,7 @@
  * The HTTP client over `fetch`, for checks and for the plugin "follow". `fetch` gives no control
  * over TLS or sockets, so a request that needs it is refused.
  */
+import { redirected } from "../../core/go/http-redirect.ts";
 import type { Clock, HttpClient, HttpClientRequest, HttpClientResponse } from "../../core/ports/mod.ts";
 import { abortWith } from "../../core/time/cancel-source.ts";
 import { type Bytes, concat } from "../../core/types/bytes.ts";
@@ -24,13 +25,21 @@ export function fetchClient(clock: Clock): HttpClient {
       };
       const timer = timeout === undefined ? undefined : clock.after(timeout, expire);
       try {
-        return await exchange(request, controller.signal);
+        // `fetch` would pass X-Consul-Token on to the other host of a redirect.
+        for (let current = request, left = request.redirectsMax ?? 0; ; left--) {
+          const response = await exchange(current, controller.signal);
+          const next = request.redirectsMax ? redirected(current, response) : undefined;
+          if (next === undefined) return response;
+          if (left === 0) throw new Error(`stopped after ${request.redirectsMax} redirects`);
+          current = next;
+        }
       } catch (cause) {
         const code = isLate ? "timeout" : cancel?.aborted ? "cancelled" : "connection-refused";
         const reason = isLate ? "context deadline exceeded" : messageOf(cause);
         throw new AgentError(code, { message: `${request.method} failed: ${reason}`, cause });
       } finally {
         timer?.cancel();
+        controller.abort(); // closes the connection of a body that was not read to its end
         end();
       }
     },
@@ -38,12 +47,12 @@ export function fetchClient(clock: Clock): HttpClient {
 }
 
 async function exchange(request: HttpClientRequest, signal: AbortSignal): Promise<HttpClientResponse> {
-  const { url, method, headers = {}, redirectsMax = 0, responseBytesMax = Number.POSITIVE_INFINITY } = request;
+  const { url, method, headers = {}, responseBytesMax = Number.POSITIVE_INFINITY } = request;
   const fields = Object.entries(headers).flatMap(([name, values]) =>
     [values].flat().map((value): [string, string] => [name, value]),
   );
   const body = (request.body ?? null) as Uint8Array<ArrayBuffer> | null;
-  const response = await fetch(url, { method, headers: fields, body, signal, redirect: redirectsMax > 0 ? "follow" : "manual" });
+  const response = await fetch(url, { method, headers: fields, body, signal, redirect: "manual" });
   const reader = response.body?.getReader();
   const pieces: Bytes[] = [];
   let length = 0;

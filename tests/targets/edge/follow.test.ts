@@ -106,13 +106,40 @@ describe("a lone Durable Object", () => {
     assert.equal((await edge.get("/v1/health/checks/web"))[0].Status, "critical");
   });
 
+  it("keeps a check's secrets from the other host of a redirect, and closes an endless body", async (test) => {
+    let names: readonly string[] = [];
+    const other = await listen(test, (request, response) => {
+      response.on("close", () => (names = Object.keys(request.headers))).write(new Uint8Array(4 * 1024 * 1024));
+    });
+    const url = await listen(test, (_, response) => void response.writeHead(302, { Location: other }).end());
+    const edge = await deploy(test, worker);
+    const Header = { "X-Consul-Token": ["secret"], Cookie: ["secret"], "X-Plain": ["kept"] };
+    await edge.put("/v1/agent/check/register", { Name: "c", HTTP: url, Interval: "1s", Header });
+    assert.deepEqual(
+      (
+        await insist(
+          async () => names,
+          ({ length }) => length > 0,
+        )
+      ).filter((name) => /^(?:x-|cookie)/.test(name)),
+      ["x-plain"],
+    );
+  });
+
   it("gives the web UI's files to everybody, and lets only its token sign in", async (test) => {
     const edge = await deploy(test, worker);
     const open = (path: string) => edge.ask(path, { headers: {}, redirect: "manual" });
     const page = await (await open("/ui/")).text();
     const script = /<script type="module" src="(.*?)"/.exec(page)?.[1] ?? assert.fail(page);
     assert.match(await (await open(`/ui/${script}`)).text(), /import/);
-    for (const path of ["/v1/acl/token/self", "/ui/..%2Fv1/kv/a", "/ui/%2e%2e%2fv1/kv/a", "/uix"])
+    for (const path of [
+      "/v1/acl/token/self",
+      "/ui/..%2Fv1/kv/a",
+      "/ui/%2e%2e%2fv1/kv/a",
+      "/ui/x%2F..%2F..%2Fv1/kv/a",
+      "/ui%2F..%2Fv1/kv/a",
+      "/uix",
+    ])
       assert.equal((await open(path)).status, 403, path);
     assert.equal((await edge.ask("/v1/acl/token/self", { headers: { "X-Consul-Token": token } })).status, 200);
   });
