@@ -132,9 +132,10 @@ export class QueryCache {
    * Returns the result of an earlier {@link read} with this key, if nothing it depends on has
    * changed.
    */
-  now<Rendered extends object>(key: string): Shared<Rendered> | undefined {
+  now<Rendered extends object>(key: string, holdsBack?: (kind: QueryKind) => boolean): Shared<Rendered> | undefined {
     const entry = this.#entries.get(key);
-    if (entry?.shared === undefined || entry.follower?.changed !== false) return undefined;
+    if (entry?.shared === undefined || entry.follower?.changed !== false || holdsBack?.(entry.request.query.kind))
+      return undefined;
     entry.used = true;
     this.#options.onQuery?.(entry.request.query, entry.found);
     return this.#withMeta(entry, entry.shared) as Shared<Rendered>;

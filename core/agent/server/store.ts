@@ -178,7 +178,7 @@ export class ServerStore implements StoreApi {
     catalog: Pick<CatalogView, "isLong" | "evaluate"> = this.#options.catalog,
   ): { meta: ReadMeta; answer: Answers[Kind] } | undefined {
     if (!this.isFresh(consistency)) return undefined;
-    for (const prerequisite of this.#prerequisites) if (prerequisite.holdsBack(query.kind)) return undefined;
+    if (this.#holdsBack(query.kind)) return undefined;
     // Only the rendering of a node's services takes long.
     if (query.kind !== "nodeServices" && catalog.isLong(query)) return undefined;
     const { index, answer, isFiltered } = catalog.evaluate<Kind>(query);
@@ -196,13 +196,21 @@ export class ServerStore implements StoreApi {
     const at = blocking !== undefined && blocking.minIndex > 0 ? "once" : "soon";
     await this.#readBarrier.reach(request.options.consistency, { cancel: blocking?.cancel, at });
     const shared = await this.#options.queryCache.read(request, blocking);
+    // The change that ended the wait may be the first of several that belong together.
+    if (at === "once" && this.#holdsBack(request.query.kind))
+      return this.readShared(request, { ...blocking, minIndex: 0, wait: 0 });
     if (request.options.consistency === "stale" || this.#options.raft.isLeader()) return shared;
     return { meta: this.#metaFor(request.options.consistency, shared.meta), rendered: shared.rendered };
   }
 
   sharedNow<Rendered extends object>(key: string, consistency: Consistency): Shared<Rendered> | undefined {
-    return this.isFresh(consistency) ? this.#options.queryCache.now<Rendered>(key) : undefined;
+    return this.isFresh(consistency) ? this.#options.queryCache.now<Rendered>(key, this.#holdsBack) : undefined;
   }
+
+  readonly #holdsBack = (kind: QueryKind): boolean => {
+    for (const prerequisite of this.#prerequisites) if (prerequisite.holdsBack(kind)) return true;
+    return false;
+  };
 
   /**
    * Resolves when this server's catalog is fresh enough for `consistency`. Rejects with
