@@ -10,7 +10,10 @@ export interface Cursor {
 }
 
 export interface Batch {
-  readonly changes: readonly WireChange[];
+  /** Throws if the answer is too large or malformed. Its headers are of use even then. */
+  changes(): readonly WireChange[];
+  /** Above 0 if the origin is a replica itself. */
+  readonly age: Millis;
   readonly cursor: Cursor;
   /** False if the origin may have further changes at once. */
   readonly isLast: boolean;
@@ -76,17 +79,22 @@ export class Origin {
       const reason = oneLine(token === "" ? said : said.replaceAll(token, "<hidden>"), 200);
       throw new AgentError(status === 403 ? "permission-denied" : "rejected", { message: `it answered ${status} ${reason}` });
     }
-    if (truncated) throw failure(`its answer has more than ${answerBytesMax} bytes. Select less, or give the token fewer rights`);
     const index = Number(headers["x-consul-index"]);
     const permissions = headers["x-consul-permissions"];
     if (!Number.isSafeInteger(index) || index < 1 || permissions === undefined)
       throw failure("its answer lacks X-Consul-Index or X-Consul-Permissions. Upgrade it, or let its proxy pass these headers");
-    // Flags have 64 bits, which a number would round.
-    const json = stream.prefix === undefined ? text(body) : text(body).replace(/"Flags": ?(\d+)/g, '"Flags":"$1"');
-    const changes: unknown = JSON.parse(json);
-    if (!Array.isArray(changes) || (cursor === undefined && changes.at(-1)?.Kind !== "ready"))
+    const changes = () => {
+      if (truncated) throw failure(`its answer has more than ${answerBytesMax} bytes. Select less, or limit the token`);
+      // Flags have 64 bits, which a number would round.
+      const json = stream.prefix === undefined ? text(body) : text(body).replace(/"Flags": ?(\d+)/g, '"Flags":"$1"');
+      try {
+        const list: unknown = JSON.parse(json);
+        if (Array.isArray(list) && (cursor !== undefined || list.at(-1)?.Kind === "ready")) return list;
+      } catch {} // the parser's error would quote the text, and so perhaps the token
       throw failure("its answer is no complete list of changes");
-    return { changes, cursor: { index, permissions }, isLast: cursor === undefined || body.length < lastPageBytesMax };
+    };
+    const age = Number(/^\d{1,13}$/.exec(headers["x-consul-lastcontact"] ?? "")?.[0] ?? 0);
+    return { changes, age, cursor: { index, permissions }, isLast: cursor === undefined || body.length < lastPageBytesMax };
   }
 }
 

@@ -7,11 +7,13 @@
  * The agent is a `snapshot_copy`, so its clients cannot write. settings.ts reads the configuration.
  */
 import { queryPrerequisites } from "../../core/agent/extension.ts";
-import { AgentError, type Plugin } from "../../core/plugin/mod.ts";
+import { AgentError, type Millis, type Plugin, parseDuration } from "../../core/plugin/mod.ts";
 import { type HttpMiddleware, httpMiddleware } from "../http/extension.ts";
 import { Origin } from "./origin.ts";
 import { Replica } from "./replica.ts";
 import { type FollowSettings, invalid, parseSettings } from "./settings.ts";
+
+const dnsMaxStaleDefault: Millis = 87_600 * 3_600_000;
 
 /** Makes the agent a replica if its configuration has the block `follow`. */
 export const followPlugin: Plugin<FollowSettings | undefined> = {
@@ -23,6 +25,9 @@ export const followPlugin: Plugin<FollowSettings | undefined> = {
     if (server === undefined || !agent.config.snapshotCopy) throw invalid("a replica is read-only. Remove snapshot_copy = false");
     if (agent.config.acl.isEnabled) throw invalid("a replica has no tokens, so it cannot enforce ACLs. Remove acl.enabled");
     if (runtime.httpClient === undefined) throw invalid("this runtime has no HTTP client");
+    if (agent.config.restore !== "") throw invalid("a replica gets its rows from the origin. Remove restore");
+    if (agent.config.dns.maxStale < dnsMaxStaleDefault || agent.config.discoveryMaxStale > 0)
+      throw invalid("a replica has no leader to ask for newer rows. Remove dns_config.max_stale and discovery_max_stale");
     const origin = new Origin(settings, runtime.httpClient, agent.config.datacenter);
     const replica = new Replica({ settings, origin, server, runtime, logger });
     extend(httpMiddleware, { path: "/v1/*", handler: guard(replica) });
@@ -52,12 +57,16 @@ function guard(replica: Replica): HttpMiddleware["handler"] {
     if (refusal !== undefined) return unavailable(refusal);
     const { loads } = replica;
     await next();
-    if (replica.loads !== loads) {
-      // A blocking query wakes at the first transaction of a load, and has seen only a part of it.
+    const { age } = replica;
+    const limit = parseDuration(context.req.query("max_stale") ?? "");
+    // A blocking query wakes at the first transaction of a load, and may have seen only a part of it.
+    const hasLoaded = replica.loads !== loads;
+    if (hasLoaded || (limit.kind !== "invalid" && limit.millis > 0 && age > limit.millis)) {
       await context.res.body?.cancel();
       context.res = undefined;
-      context.res = unavailable("The replica has loaded other data during this request. Try again");
-    } else context.res.headers.set("X-Consul-LastContact", String(replica.age));
+      const reason = hasLoaded ? "has loaded other data during this request" : `is ${age} ms old, which is above max_stale`;
+      context.res = unavailable(`The replica ${reason}. Try again`);
+    } else context.res.headers.set("X-Consul-LastContact", String(age));
     return undefined;
   };
 }

@@ -25,7 +25,7 @@ import {
   utf8,
 } from "../../core/plugin/mod.ts";
 import { type Batch, type Cursor, type Origin, streamsOf } from "./origin.ts";
-import { difference, inOrder, operationsOf, type Stream } from "./rows.ts";
+import { affectsOtherRows, difference, inOrder, operationsOf, type Stream } from "./rows.ts";
 import { type FollowSettings, invalid } from "./settings.ts";
 
 const fileName = "follow";
@@ -156,6 +156,7 @@ export class Replica {
       needsState ||= known === undefined || runtime.clock.wall() - known.compared > comparisonInterval;
       const waits = blocks;
       blocks = false;
+      const asked = runtime.clock.wall();
       const batch = await origin
         .read(stream, needsState ? undefined : known, waits, this.#cancel)
         .catch(async (error: unknown) => {
@@ -166,15 +167,25 @@ export class Replica {
         if (waits) return "again";
         throw new AgentError("rejected", { message: "the permissions of the token have changed during the request" });
       }
-      if (needsState || known === undefined) await this.#load(stream, at, batch);
+      // The origin reports neither the rows that a new right shows nor those that a lost one hides.
+      if (known !== undefined && batch.cursor.permissions !== known.permissions) {
+        await this.#invalidate(at);
+        if (!needsState) return "again";
+      }
+      // A state is as old as its request, however long the transfer takes.
+      const contact = (waits && !needsState ? runtime.clock.wall() : asked) - batch.age;
+      if (needsState || known === undefined) await this.#load(stream, at, batch, contact);
       else {
         // If this throws, the rows may be half written, and only the state can repair them.
         needsState = true;
-        if (!(await this.#advance(at, known, batch))) return "again";
+        if (!(await this.#advance(at, known, batch, contact))) return "again";
       }
       needsState = false;
       blocks = batch.isLast;
       if (batch.isLast) this.#starting.delete(at);
+      // A proxy with a cache may answer at once, however often it is asked.
+      if (waits && runtime.clock.wall() - asked < retryFirst && batch.cursor.index === known?.index)
+        await pause(runtime.clock, retryFirst, this.#cancel);
       return "again";
     });
   }
@@ -201,26 +212,20 @@ export class Replica {
   }
 
   /** Makes the rows equal to the state in `batch`. Rows that are equal already keep their index. */
-  async #load(stream: Stream, at: number, { changes, cursor }: Batch): Promise<void> {
+  async #load(stream: Stream, at: number, { changes, cursor }: Batch, contact: EpochMillis): Promise<void> {
     const { server, settings, runtime } = this.#options;
-    const contact = runtime.clock.wall();
-    const wanted = await inTurns(runtime.clock, operationsOf(changes, settings));
+    const wanted = await inTurns(runtime.clock, operationsOf(changes(), settings));
     const ops = inOrder(await inTurns(runtime.clock, difference(server.catalog, stream, wanted)));
-    await this.#apply(at, ops, { ...cursor, contact, compared: contact });
+    await this.#apply(at, ops, { ...cursor, contact, compared: runtime.clock.wall() });
   }
 
   /** Returns false if the changes do not tell what became of the rows. */
-  async #advance(at: number, known: Progress, { changes, cursor, isLast }: Batch): Promise<boolean> {
-    const { settings, runtime } = this.#options;
-    // The origin reports neither the rows that a new right shows nor those that a lost one hides.
-    if (cursor.permissions !== known.permissions) {
-      await this.#invalidate(at);
-      return false;
-    }
-    if (changes.some(({ Kind }) => Kind === "reset" || Kind === "tree")) return false;
-    const contact = isLast ? runtime.clock.wall() : known.contact;
-    const ops = inOrder(await inTurns(runtime.clock, operationsOf(changes, settings)));
-    await this.#apply(at, ops, { ...known, ...cursor, contact });
+  async #advance(at: number, known: Progress, batch: Batch, contact: EpochMillis): Promise<boolean> {
+    const { server, settings, runtime } = this.#options;
+    const changes = batch.changes();
+    if (changes.some(affectsOtherRows)) return false;
+    const ops = inOrder(await inTurns(runtime.clock, operationsOf(changes, settings, server.catalog)));
+    await this.#apply(at, ops, { ...known, ...batch.cursor, contact: batch.isLast ? contact : known.contact });
     return true;
   }
 

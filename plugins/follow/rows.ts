@@ -50,15 +50,28 @@ export interface WireChange {
 /** At most one operation for each row, by {@link idOf}. */
 type Operations = Map<string, TxnOp>;
 
-/** The last state of each changed row. Applying it twice does no harm. */
-export function* operationsOf(changes: readonly WireChange[], settings: FollowSettings): Steps<Operations> {
+/** A service's new name may select its checks, and a node's ID may pass to another node. */
+export function affectsOtherRows({ Kind: kind, Before: before, After: after }: WireChange): boolean {
+  if (kind === "node" || kind === "service")
+    return !!before && !!after && (before.Service !== after.Service || before.ID !== after.ID);
+  return kind === "reset" || kind === "tree";
+}
+
+/** A check keeps the former name of a renamed service, so its name alone cannot select it. */
+function hasServiceOf(catalog: Catalog, { Node: node, ServiceID: serviceId }: Wire): boolean {
+  const { answer } = catalog.evaluate<"nodeServices">({ kind: "nodeServices", node });
+  return answer?.services.some(({ id }) => foldedKey(id) === foldedKey(serviceId)) === true;
+}
+
+/** The last state of each changed row. Applying it twice does no harm. A state has no `held`. */
+export function* operationsOf(changes: readonly WireChange[], settings: FollowSettings, held?: Catalog): Steps<Operations> {
   const operations: Operations = new Map();
   for (const { Kind: kind, Before: before, After: after } of changes) {
     yield;
     // A later change of the key brings its value.
     if (after?.ValueOmitted) continue;
     for (const [record, isSet] of [[before, false] as const, [after, true] as const]) {
-      const op = record === null ? undefined : settingOf(kind, record, settings);
+      const op = record === null ? undefined : settingOf(kind, record, settings, held);
       if (op !== undefined) operations.set(idOf(op), isSet ? op : deleting(op));
     }
   }
@@ -85,8 +98,8 @@ export function* difference(catalog: Catalog, stream: Stream, wanted: Operations
       const id = idOf(held);
       const op = operations.get(id);
       if (op === undefined) operations.set(id, deleting(held));
-      else if (op.on === "node" && held.on === "node" && op.node.id !== held.node.id) {
-        // The catalog does not let a node with another ID take the name of a healthy one.
+      else if (op.on === "node" && held.on === "node" && (op.node.id !== held.node.id || op.node.node !== held.node.node)) {
+        // The catalog refuses another ID for a healthy node, and empties a node that it renames.
         operations.set(`old ${id}`, deleting(held));
         replacedNodes.add(id);
       } else if (!replacedNodes.has(parentsOf(op)[0] ?? "") && isHeld(op, held)) operations.delete(id);
@@ -139,14 +152,14 @@ function isHeld(op: TxnOp, held: TxnOp): boolean {
 }
 
 /** The operation that sets a record of the origin. Undefined if the record is not selected. */
-function settingOf(kind: string, wire: Wire, { kvPrefixes, services }: FollowSettings): TxnOp | undefined {
+function settingOf(kind: string, wire: Wire, { kvPrefixes, services }: FollowSettings, held?: Catalog): TxnOp | undefined {
   const isSelected = (service: string) => services.includes("*") || services.includes(service.toLowerCase());
   if (kind === "key") return kvPrefixes.some((prefix) => wire.Key.startsWith(prefix)) ? keyOf(wire) : undefined;
   if (kind === "node") return nodeOf(wire);
   if (kind === "service" && isSelected(wire.Service))
     return { on: "service", verb: "set", node: wire.Node, service: { ...serviceOf(wire), modifyIndex: 0 } };
   if (kind !== "check" && kind !== "output") return undefined;
-  return wire.ServiceID === "" || isSelected(wire.ServiceName) ? checkOf(wire) : undefined;
+  return wire.ServiceID === "" || isSelected(wire.ServiceName) || !held || hasServiceOf(held, wire) ? checkOf(wire) : undefined;
 }
 
 function keyOf({ Key: key, Value: value, Flags: flags }: Wire): TxnOp {
@@ -165,6 +178,9 @@ function nodeOf(wire: Wire): TxnOp {
 }
 
 function serviceOf(wire: Wire): ServiceFields {
+  // The catalog trusts these types, and would store what no client can read back.
+  if (!Array.isArray(wire.Tags) || ![wire.Port ?? 0, wire.Weights.Passing, wire.Weights.Warning].every(Number.isInteger))
+    throw new Error("the tags, port or weights of a service have a wrong type");
   const tagged = Object.entries((wire.TaggedAddresses ?? {}) as Readonly<Record<string, { Address: string; Port: number }>>);
   const addresses = tagged.map(([name, { Address: address, Port: port }]) => [name, { address, port }]);
   return {

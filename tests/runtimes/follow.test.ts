@@ -1,6 +1,7 @@
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
+import type { TestContext } from "node:test";
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -28,6 +29,22 @@ const shows = (agent: AgentHandle, path: string, expected: string) =>
 const hasKeys = (agent: AgentHandle, ...keys: string[]) => shows(agent, "/v1/kv/?keys", JSON.stringify(keys));
 const follower = (follow: object, dataDir?: string) =>
   createAgent({ listen: "none", config: { follow }, ...(dataDir && { dataDir }) });
+
+/** An origin that gives every request the current `answer`, at once. */
+async function fakeOrigin(test: TestContext, body: string, age = 0) {
+  const answer = { body, permissions: "first" };
+  const server = createServer((_, response) => {
+    const headers = { "X-Consul-Index": 5, "X-Consul-LastContact": age, "X-Consul-Permissions": answer.permissions };
+    response.writeHead(200, headers).end(answer.body);
+  });
+  await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
+  test.after(() => void server.close());
+  return { answer, address: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
+}
+
+const stateOf = (...rows: [Kind: string, After: object][]) =>
+  JSON.stringify([...rows, ["ready", null]].map(([Kind, After]) => ({ Kind, Before: null, After })));
+const oneKey = stateOf(["key", { Key: "a", Flags: 0, Value: null }]);
 
 describe("a replica", () => {
   it("has the selected keys, services and checks, follows their changes, and refuses writes", async () => {
@@ -132,12 +149,93 @@ describe("a replica", () => {
     assert.deepEqual([...new Set(paths)], ["/v1/changes"]);
   });
 
+  it("has the checks of a service that was renamed to a selected name", async () => {
+    await using origin = await createAgent();
+    const register = (Service: string, rest = {}) =>
+      put(origin, "/v1/catalog/register", { Node: "n", Address: "10.0.0.1", Service: { ID: "s", Service }, ...rest });
+    await register("db", { Check: { CheckID: "c", Name: "c", ServiceID: "s", Status: "critical" } });
+    await using replica = await follower({ address: origin.url, services: ["web"] });
+    await shows(replica, "/v1/catalog/services", "{}");
+    await register("web");
+    await shows(replica, "/v1/catalog/services", '{"web":[]}');
+    const path = "/v1/health/service/web?passing";
+    assert.deepEqual(JSON.parse(await read(replica, path)), []);
+    await put(origin, "/v1/catalog/deregister", { Node: "n", CheckID: "c" });
+    await shows(replica, path, await read(origin, path));
+  });
+
+  it("keeps the services of a node whose ID has passed to another node, or whose name has changed its case", async () => {
+    await using origin = await createAgent();
+    const [first, second, third] = ["1", "2", "3"].map((digit) => `11111111-2222-3333-4444-55555555555${digit}`);
+    const register = (node: object) => put(origin, "/v1/catalog/register", { Address: "10.0.0.1", ...node });
+    await register({ Node: "n", ID: first, Service: { Service: "web" } });
+    await register({ Node: "o", ID: third, Service: { Service: "web" } });
+    const settings = [{ address: origin.url, services: ["web"] }, join(temporaryFolder(), "data")] as const;
+    {
+      await using replica = await follower(...settings);
+      await shows(replica, "/v1/catalog/services", '{"web":[]}');
+    }
+    for (const node of [{ Node: "m" }, { Node: "n", ID: second }, { Node: "m", ID: first }]) await register(node);
+    for (const ID of ["", third]) await register({ Node: "O", ID });
+    await using replica = await follower(...settings);
+    for (const path of ["/v1/catalog/nodes", "/v1/health/service/web"]) await shows(replica, path, await read(origin, path));
+  });
+
+  it("shows a blocking read in its process no part of a load", async () => {
+    await using origin = await createAgent();
+    await Promise.all(Array.from({ length: 300 }, (_, at) => put(origin, `/v1/kv/${at}`, "")));
+    const snapshot = await (await origin.fetch("/v1/snapshot")).arrayBuffer();
+    await put(origin, "/v1/kv/?recurse", "", "DELETE");
+    await using replica = await follower({ address: origin.url, kv_prefixes: [""] });
+    const query = { kind: "kvList", prefix: "" } as const;
+    const request = { key: "all", query, options: { consistency: "stale" }, render: (rows: readonly unknown[]) => rows } as const;
+    const { meta } = await replica.store.readShared<"kvList", readonly unknown[]>(request);
+    const next = replica.store.readShared<"kvList", readonly unknown[]>(request, { minIndex: Math.max(1, meta.index), wait: 0 });
+    await origin.fetch("/v1/snapshot", { method: "PUT", body: snapshot });
+    assert.equal((await next).rendered.length, 300);
+  });
+
+  it("hides its rows after a change of rights, even if it cannot read the new state", async (test) => {
+    const { address, answer } = await fakeOrigin(test, oneKey);
+    await using replica = await follower({ address, token: "secret", kv_prefixes: [""] });
+    const query = { kind: "kvList", prefix: "" } as const;
+    await replica.store.readShared({ key: "all", query, options: { consistency: "stale" }, render: () => ({}) });
+    assert.ok(replica.store.sharedNow("all", "stale"));
+    Object.assign(answer, { body: "secret", permissions: "second" });
+    const refusal = await insist(
+      () => read(replica, "/v1/kv/a"),
+      (body) => body.includes("has no data"),
+    );
+    assert.match(refusal, /no complete list of changes$/);
+    // DNS answers in this way.
+    assert.equal(replica.store.sharedNow("all", "stale"), undefined);
+  });
+
+  it("adds the age of an origin that is a replica, and answers 503 beyond max_stale", async (test) => {
+    const { address } = await fakeOrigin(test, oneKey, 3_600_000);
+    await using replica = await follower({ address, kv_prefixes: [""] });
+    const response = await replica.fetch("/v1/kv/a?max_stale=2h");
+    assert.ok(Number(response.headers.get("X-Consul-LastContact")) >= 3_600_000);
+    assert.match(await read(replica, "/v1/kv/a?max_stale=30m"), /above max_stale/);
+  });
+
+  it("stores no service whose port is no number", async (test) => {
+    const service = { Node: "n", ID: "s", Service: "s", Tags: [], Port: "x", Weights: { Passing: 1, Warning: 1 }, Connect: {} };
+    const { address } = await fakeOrigin(test, stateOf(["service", service]));
+    await using replica = await follower({ address, services: ["*"] });
+    assert.match(await read(replica, "/v1/catalog/services"), /has no data.*wrong type/);
+  });
+
   it("refuses wrong settings, and the data directory of an ordinary server", async () => {
     const good = { address: "https://127.0.0.1:1", services: ["*"] };
     await assert.rejects(follower({ ...good, address: "http://example.com" }), /must begin with https/);
     await assert.rejects(follower({ ...good, services: [] }), /nothing is selected/);
     await assert.rejects(follower({ ...good, prefix: "" }), /unknown key "prefix"/);
     await assert.rejects(createAgent({ config: { follow: good, acl } }), /cannot enforce ACLs/);
+    await assert.rejects(
+      createAgent({ config: { follow: good, dns_config: { max_stale: "1m" } } }),
+      /Remove dns_config.max_stale/,
+    );
     const dataDir = join(temporaryFolder(), "data");
     {
       await using server = await createAgent({ listen: "none", dataDir });
