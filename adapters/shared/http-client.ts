@@ -1,6 +1,6 @@
 import { CancelSource } from "../../core/time/cancel-source.ts";
 import type { HttpClient, HttpClientRequest, HttpClientResponse } from "../../core/ports/http.ts";
-import { redirected } from "../../core/go/http-redirect.ts";
+import { redirected } from "./http-redirect.ts";
 import { shownUrl } from "../../core/go/http-url.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { concat, emptyBytes, toBase64, utf8 } from "../../core/types/bytes.ts";

@@ -2,7 +2,7 @@
  * The HTTP client over `fetch`, for checks and for the plugin "follow". `fetch` gives no control
  * over TLS or sockets, so a request that needs it is refused.
  */
-import { redirected } from "../../core/go/http-redirect.ts";
+import { redirected } from "../shared/http-redirect.ts";
 import type { Clock, HttpClient, HttpClientRequest, HttpClientResponse } from "../../core/ports/mod.ts";
 import { abortWith } from "../../core/time/cancel-source.ts";
 import { type Bytes, concat } from "../../core/types/bytes.ts";

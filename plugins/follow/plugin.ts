@@ -59,7 +59,7 @@ function guard(replica: Replica): HttpMiddleware["handler"] {
     await next();
     const { age } = replica;
     const limit = parseDuration(context.req.query("max_stale") ?? "");
-    // A blocking query wakes at the first transaction of a load, and may have seen only a part of it.
+    // A blocking query wakes at the first transaction of a load, and may see only a part of it.
     const hasLoaded = replica.loads !== loads;
     if (hasLoaded || (limit.kind !== "invalid" && limit.millis > 0 && age > limit.millis)) {
       await context.res.body?.cancel();
