@@ -69,8 +69,8 @@ function urlOf(input: string | URL): URL {
   throw new ConsulError("invalid", 'The URL of a call must look like "http://SERVICE/path", without port or credentials');
 }
 
-function unlessAborted<Result>(promise: Promise<Result>, signal: RequestInit["signal"]): Promise<Result> {
-  return signal ? abortable(promise, signal) : promise;
+function unlessAborted<Result>(result: Result | Promise<Result>, signal: RequestInit["signal"]): Result | Promise<Result> {
+  return signal && result instanceof Promise ? abortable(result, signal) : result;
 }
 
 function limitTime(init: RequestInit, timeout: number, name: string): ReturnType<typeof setTimeout> {
@@ -176,7 +176,8 @@ async function instancesOf({ discovery }: Caller, target: Target, url: URL, mesh
   if (mesh) return discovery.instances(target, "connect");
   const advice = 'Give createClient the option "as", on Node, Bun or Deno';
   if (url.protocol === "https:") throw new ConsulError("invalid", `"https://${url.hostname}" needs mutual TLS. ${advice}`);
-  const [instances, isInMesh] = await Promise.all([discovery.instances(target, "service"), discovery.isInMesh(target)]);
+  const answers = [discovery.instances(target, "service"), discovery.isInMesh(target)] as const;
+  const [instances, isInMesh] = answers.some((answer) => answer instanceof Promise) ? await Promise.all(answers) : answers;
   if (!isInMesh) return instances;
   throw new ConsulError("invalid", `"${Service}" is in the mesh. ${advice}, and do not list the service in "plaintext"`);
 }

@@ -39,7 +39,7 @@ export class Discovery {
     this.#watches = watches;
   }
 
-  router(name: string): Promise<Router> {
+  router(name: string): Router | Promise<Router> {
     return this.#watches.latest<{ readonly Chain: DiscoveryChain }, Router>(`chain ${name}`, () => ({
       path: pathTo("/v1/discovery-chain/", name),
       shape: ({ Chain }) => compileChain(Chain),
@@ -48,7 +48,7 @@ export class Discovery {
   }
 
   /** "connect" lists the sidecars and the instances that speak mutual TLS themselves. */
-  instances(target: Target, list: "service" | "connect"): Promise<Instances> {
+  instances(target: Target, list: "service" | "connect"): Instances | Promise<Instances> {
     const { ID, Service, Datacenter, Subset } = target;
     const key = `${list} ${ID} ${Subset?.OnlyPassing ?? false} ${Subset?.Filter ?? ""}`;
     return this.#watches.latest<readonly Row[], Instances>(key, () => ({
@@ -59,7 +59,7 @@ export class Discovery {
   }
 
   /** Whether any instance of the target's service is in the mesh, in any subset or health. */
-  isInMesh({ Service, Datacenter }: Target): Promise<boolean> {
+  isInMesh({ Service, Datacenter }: Target): boolean | Promise<boolean> {
     return this.#watches.latest<readonly Row[], boolean>(`mesh ${Datacenter} ${Service}`, () => ({
       path: pathTo("/v1/health/connect/", Service),
       query: { dc: Datacenter },

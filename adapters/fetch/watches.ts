@@ -56,11 +56,19 @@ export class Watches {
     this.#onIdle = onIdle;
   }
 
-  /** Rejects if the token is refused, or if no agent has ever answered. */
-  async latest<Body, State>(key: string, source: () => Source<Body, State>): Promise<State> {
+  /**
+   * Returns a promise only if it has to wait. That rejects if the token is refused, or if no agent
+   * has ever answered.
+   */
+  latest<Body, State>(key: string, source: () => Source<Body, State>): State | Promise<State> {
     const entry = this.#entries.get(key) ?? this.#add(key);
-    const began = Date.now();
-    entry.usedAt = began;
+    entry.usedAt = Date.now();
+    const isCurrent = entry.state !== undefined && entry.run?.hasHeard && entry.usedAt - entry.run.tickedAt < silenceMax;
+    return isCurrent ? (entry.state as State) : this.#refreshed(entry, source);
+  }
+
+  async #refreshed<Body, State>(entry: Entry, source: () => Source<Body, State>): Promise<State> {
+    const began = entry.usedAt;
     // There may be no room for a run yet. One may fall silent, and workerd then rejects `heard`.
     for (let run: Run | undefined; !run?.hasHeard; ) {
       run = isAlive(entry.run) ? entry.run : this.#start(entry, source());
