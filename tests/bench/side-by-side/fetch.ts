@@ -26,11 +26,13 @@ export async function* fetchByName(terms: Terms): AsyncGenerator<Figure> {
     return (1000 * (performance.now() - began)) / callsPerTurn;
   };
   const turns: { readonly plain: number; readonly named: number }[] = [];
+  const plain = () => turn(() => fetch(`http://127.0.0.1:${Port}/`));
+  const named = () => turn(() => consul.fetch("http://web/"));
+  // In a fixed order, even two equal calls have differed by 4 %.
   for (const end = performance.now() + 2000 * terms.seconds; performance.now() < end; )
-    turns.push({
-      plain: await turn(() => fetch(`http://127.0.0.1:${Port}/`)),
-      named: await turn(() => consul.fetch("http://web/")),
-    });
+    turns.push(
+      Math.random() < 0.5 ? { plain: await plain(), named: await named() } : { named: await named(), plain: await plain() },
+    );
   const warm = turns.slice(turns.length >> 1);
   yield { name: "fetch by service name, one call", unit: "µs", value: median(warm.map(({ named }) => named))! };
   const more = median(warm.map(({ plain, named }) => 100 * (named / plain - 1)))!;
