@@ -65,6 +65,55 @@ export default { fetch: ({ url }) => consul.fetch("http:/" + new URL(url).pathna
     );
   });
 
+  /** A Worker that makes 100 calls for each of its requests, and lists their answers. */
+  async function startCaller() {
+    const workerd = await startWorker(`const consul = createClient("${agent.url}");
+export default { async fetch({ url }) {
+  const answers = [];
+  while (answers.length < 100) answers.push(await consul.fetch("http:/" + new URL(url).pathname).then((one) => one.text(), String));
+  return Response.json(answers);
+} };`);
+    return { ...workerd, call: async (name: string): Promise<string[]> => JSON.parse(await workerd.ask(name)) };
+  }
+
+  it("loses none of a Worker's 10,000 calls while instances are killed and redeployed", async () => {
+    using site = createSite(agent.url!);
+    const running = await Promise.all(["i0", "i1", "i2"].map((id) => site.start("fleet", id)));
+    await using worker = await startCaller();
+    const answers: string[] = [];
+    for (let round = 3; answers.length < 10_000; round++) {
+      const calls = Promise.all(Array.from({ length: 10 }, () => worker.call("fleet")));
+      const replacement = await site.start("fleet", `i${round}`);
+      const victim = running.shift()!;
+      victim.kill();
+      running.push(replacement);
+      // The dead instance stays listed as healthy for the rest of the round.
+      answers.push(...(await calls).flat());
+      await site.put("/v1/catalog/deregister", { Node: victim.id });
+      await insist(
+        () => worker.call("fleet"),
+        (more) => answers.push(...more) > 0 && more.includes(replacement.id),
+      );
+    }
+    assert.deepEqual(
+      answers.filter((answer) => !/^i\d+$/.test(answer)),
+      [],
+    );
+  });
+
+  it("splits a Worker's calls 90 to 10, within 2 points", async () => {
+    using site = createSite(agent.url!);
+    for (const name of ["stable", "canary"]) {
+      await site.start(name, name);
+      await site.configure("service-defaults", name, { Protocol: "http" });
+    }
+    await site.configure("service-splitter", "stable", { Splits: [{ Weight: 90 }, { Weight: 10, Service: "canary" }] });
+    await using worker = await startCaller();
+    const answers = [...(await worker.call("stable")), ...(await worker.call("stable")), ...(await worker.call("stable"))];
+    const [stable = 0, canary = 0] = ["stable", "canary"].map((name) => answers.filter((one) => one === name).length);
+    assert.ok(Math.abs(canary / 3 - 10) <= 2 && stable + canary === 300, `${stable} to ${canary}`);
+  });
+
   for (const [path, name, expected] of [
     ["/v1/discovery-chain/", "orphan", "orphan"],
     ["/v1/catalog/services", "nobody", "unknown-service"],
