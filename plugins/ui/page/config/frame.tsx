@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { type Command, useCommands } from "../base/commands.ts";
 import { href, navigate, route, setQuery } from "../base/router.ts";
 import { visible } from "../base/words.ts";
-import { Button, CommandButton, confirm, Empty, Icon, notify, SearchField, Table, Tabs } from "../parts/parts.ts";
+import { CommandButton, confirm, Icon, NoMatch, notify, SearchField, Table, Tabs } from "../parts/parts.ts";
 import { t } from "./words.ts";
 
 type Tab = "entries" | "queries";
@@ -66,13 +66,7 @@ export function List({ tab, rows, partial }: { tab: Tab; rows: readonly Row[]; p
         <SearchField label={t.search[tab]} value={search} onInput={(q) => setQuery({ q })} />
       </div>
       {found.length === 0 ? (
-        <Empty icon="search" title={t.noMatch(visible(search))}>
-          <p>
-            <Button class="tiny" onClick={() => setQuery({ q: "" })}>
-              {t.clear}
-            </Button>
-          </p>
-        </Empty>
+        <NoMatch title={t.noMatch(visible(search))} />
       ) : (
         <section class="card">
           <Table

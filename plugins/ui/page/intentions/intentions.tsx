@@ -12,7 +12,7 @@ import { useCommands } from "../base/commands.ts";
 import { type Live, useLive } from "../base/live.ts";
 import { href, navigate, route, setQuery } from "../base/router.ts";
 import { figure, visible } from "../base/words.ts";
-import { Button, CommandButton, Empty, Icon, NoPermission, Pending, SearchField, Table } from "../parts/parts.ts";
+import { CommandButton, Empty, Icon, NoMatch, NoPermission, Pending, SearchField, Table } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
 import { Check } from "./check.tsx";
 import { deletion, Editor } from "./editor.tsx";
@@ -111,13 +111,7 @@ function List({ all }: { all: readonly Intention[] }) {
         <SearchField label={t.search} value={search} onInput={(q) => setQuery({ q })} />
       </div>
       {rows.length === 0 ? (
-        <Empty icon="search" title={t.noMatch(visible(search))}>
-          <p>
-            <Button class="tiny" onClick={() => setQuery({ q: "" })}>
-              {t.clear}
-            </Button>
-          </p>
-        </Empty>
+        <NoMatch title={t.noMatch(visible(search))} />
       ) : (
         <section class="card">
           <Table

@@ -8,7 +8,7 @@
  */
 import { href, route, setQuery } from "../base/router.ts";
 import { visible } from "../base/words.ts";
-import { Button, CommandButton, Copy, Empty, Failure, NoPermission, Pending, SearchField, Table } from "../parts/parts.ts";
+import { CommandButton, Copy, Empty, Failure, NoMatch, NoPermission, Pending, SearchField, Table } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
 import { KeyCell, ReleaseButton, TimeCells } from "./cells.tsx";
 import type { Claim } from "./claims.ts";
@@ -53,13 +53,7 @@ function Claims({ claims, since }: { claims: readonly Claim[]; since: (claim: Cl
     <>
       <SearchField label={t.search} value={search} onInput={(q) => setQuery({ q })} />
       {rows.length === 0 ? (
-        <Empty icon="search" title={t.noMatch(visible(search))}>
-          <p>
-            <Button class="tiny" onClick={() => setQuery({ q: "" })}>
-              {t.clear}
-            </Button>
-          </p>
-        </Empty>
+        <NoMatch title={t.noMatch(visible(search))} />
       ) : (
         <section class="card">
           <Table

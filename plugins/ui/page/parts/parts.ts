@@ -10,5 +10,5 @@ export { type Health, healthWords, Icon, Logo, Mark, Time } from "./marks.tsx";
 export { Menu } from "./menu.tsx";
 export { attempt, notify, Undos } from "./notices.tsx";
 export { SearchField } from "./search-field.tsx";
-export { Empty, Failure, Loading, NoPermission, Pending } from "./states.tsx";
+export { Empty, Failure, Loading, NoMatch, NoPermission, Pending } from "./states.tsx";
 export { type Column, Table } from "./table.tsx";

@@ -4,7 +4,8 @@ import { useEffect, useState } from "preact/hooks";
 import { readDenial } from "../base/denial.ts";
 import { type Live, useLive } from "../base/live.ts";
 import { minute } from "../base/time.ts";
-import { href } from "../base/router.ts";
+import { href, setQuery } from "../base/router.ts";
+import { Button } from "./button.tsx";
 import { Copy } from "./copy.tsx";
 import { Icon } from "./marks.tsx";
 import { Details, explain } from "./notices.tsx";
@@ -19,6 +20,19 @@ export function Empty({ icon, title, children }: { icon: string; title: string; 
       <h2>{title}</h2>
       {children}
     </section>
+  );
+}
+
+/** Stands in the place of a list whose search, the address's `q`, finds nothing. */
+export function NoMatch({ title }: { title: string }) {
+  return (
+    <Empty icon="search" title={title}>
+      <p>
+        <Button class="tiny" onClick={() => setQuery({ q: "" })}>
+          {t.clearSearch}
+        </Button>
+      </p>
+    </Empty>
   );
 }
 

@@ -22,6 +22,7 @@ export const t = words(
     askFor: (things: string) => `To list ${things}, ask for this ACL rule:`,
     typeName: (name: string) => `Type ${name} to confirm`,
     moved: (count: number) => `${figure(count)} moved`,
+    clearSearch: "Clear search",
     drop: (token: string) => `Remove ${token} from the search`,
   },
   {
@@ -45,6 +46,7 @@ export const t = words(
     askFor: (things) => `如需查看${things}，请申请以下 ACL 规则：`,
     typeName: (name) => `输入 ${name} 以确认`,
     moved: (count) => `${figure(count)} 项位置有变`,
+    clearSearch: "清除搜索",
     drop: (token) => `从搜索中移除 ${token}`,
   },
 );
