@@ -16,7 +16,7 @@ export {
   releaseOf,
 } from "./rules/cluster.ts";
 export { type CheckStatus, checkState, instanceState, serviceState } from "./rules/health.ts";
-export { certificatesOf, type Metrics, memoryUse, rateCertificate } from "./rules/metrics.ts";
+export { activeRootOf, type CaRoots, certificatesOf, type Metrics, memoryUse } from "./rules/metrics.ts";
 
 /** `path` begins and ends with a slash. The first request loads the page's bytes. */
 export function consoleRoute(path: string, facts: () => PageFacts = () => ({})): PageRoute {

@@ -5,7 +5,9 @@ import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import {
   type Autopilot,
+  activeRootOf,
   backupState,
+  type CaRoots,
   certificatesOf,
   clusterHealth,
   failedMembers,
@@ -14,7 +16,6 @@ import {
   memberStatus,
   memoryUse,
   type Peer,
-  rateCertificate,
   releaseOf,
   type SnapshotSchedule,
 } from "../../ui/extension.ts";
@@ -167,10 +168,8 @@ async function certificates(agent: AgentReader, report: Report): Promise<void> {
     report.notes.push("The agent does not report when its certificates expire.");
   // The roots may need a leader, and the check of the quorum already tells if there is none.
   const hasLeader = (await agent.read<string>("/v1/status/leader")) !== "";
-  type Roots = { readonly Roots: readonly { readonly Active: boolean; readonly NotAfter: string }[] | null };
-  const roots = self.DebugConfig.ConnectEnabled && hasLeader ? await agent.read<Roots>("/v1/connect/ca/roots") : undefined;
-  const root = roots?.Roots?.find(({ Active }) => Active);
-  if (root) all.push(rateCertificate("connect_ca", Date.parse(root.NotAfter) - agent.context.clock.wall()));
+  const roots = self.DebugConfig.ConnectEnabled && hasLeader ? await agent.read<CaRoots>("/v1/connect/ca/roots") : undefined;
+  all.push(...activeRootOf(roots, agent.context.clock.wall()));
   for (const { name, left, state } of all) {
     const fix = name === "connect_ca" ? "Rotate it: consul connect ca set-config" : "Replace its files, and run consul reload.";
     if (state === "expired") report.critical("certificates", `${certificateNames[name]} expired ${spanText(left)} ago.`, fix);

@@ -20,7 +20,7 @@ export interface Member {
   readonly Tags: Readonly<Partial<Record<"role" | "dc" | "port" | "expect" | "build" | "proconsul", string>>>;
 }
 
-export const memberStatus = { alive: 1, failed: 4 };
+export const memberStatus = { alive: 1, left: 3, failed: 4 };
 
 /** Autopilot's view of one server. */
 export interface Report {

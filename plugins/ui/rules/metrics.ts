@@ -82,7 +82,7 @@ const expiryNotice = 30 * 24 * hour;
 /** A certificate of auto_encrypt lives three days, and is renewed before it has this long left. */
 const autoEncryptNotice = 6 * hour;
 
-export function rateCertificate(name: Certificate["name"], left: number, usesAutoEncrypt = false): Certificate {
+function rateCertificate(name: Certificate["name"], left: number, usesAutoEncrypt = false): Certificate {
   const notice = name === "cert" && usesAutoEncrypt ? autoEncryptNotice : expiryNotice;
   return { name, left, state: left <= 0 ? "expired" : left <= notice ? "expiring" : "valid" };
 }
@@ -93,4 +93,15 @@ export function certificatesOf(metrics: Metrics, usesAutoEncrypt: boolean): Cert
     const seconds = gaugeOf(metrics, `agent.tls.${name}.expiry`);
     return seconds === undefined ? [] : [rateCertificate(name, seconds * 1000, usesAutoEncrypt)];
   });
+}
+
+/** The answer of /v1/connect/ca/roots. */
+export interface CaRoots {
+  readonly Roots: readonly { readonly Active: boolean; readonly NotAfter: string }[] | null;
+}
+
+/** The active root of the service mesh, if there is one. `now` is in milliseconds since 1970. */
+export function activeRootOf(roots: CaRoots | null | undefined, now: number): Certificate[] {
+  const root = roots?.Roots?.find(({ Active }) => Active);
+  return root ? [rateCertificate("connect_ca", Date.parse(root.NotAfter) - now)] : [];
 }

@@ -10,10 +10,11 @@ import { homeDatacenter, href } from "../base/router.ts";
 import { durationText, minute, now, timeText } from "../base/time.ts";
 import { visible } from "../base/words.ts";
 import { Card } from "../catalog/detail.tsx";
-import { useMemberVersions, useMembers } from "../catalog/members.ts";
+import { useMembers } from "../catalog/members.ts";
 import { compareNames, grouped } from "../catalog/model.ts";
 import { Mark, Pending, Time } from "../parts/parts.ts";
-import { certificatesOf, type Metrics, rateCertificate } from "../../rules/metrics.ts";
+import { memberStatus, releaseOf } from "../../rules/cluster.ts";
+import { activeRootOf, type CaRoots, certificatesOf, type Metrics } from "../../rules/metrics.ts";
 import { Charts } from "./charts.tsx";
 import { Log } from "./log.tsx";
 import { t } from "./words.ts";
@@ -22,7 +23,6 @@ import { t } from "./words.ts";
 const metricsPollInterval = 3000;
 /** The names that a release lists. The page Nodes has all. */
 const namesMax = 6;
-const memberLeft = 3;
 
 export function Page() {
   const metrics = useLive<Metrics>("agent/metrics", { every: metricsPollInterval, query: { dc: undefined } });
@@ -49,22 +49,17 @@ export function Page() {
   );
 }
 
-interface Roots {
-  readonly Roots: readonly { readonly Active: boolean; readonly NotAfter: string }[] | null;
-}
-
 const healthOfCertificate = { valid: "ok", expiring: "warn", expired: "crit" } as const;
 
 function Certificates({ metrics }: { metrics: Metrics }) {
   const debug = self.value?.DebugConfig;
-  const roots = useLive<Roots>(debug?.ConnectEnabled ? "connect/ca/roots" : undefined, {
+  const roots = useLive<CaRoots>(debug?.ConnectEnabled ? "connect/ca/roots" : undefined, {
     every: minute,
     query: { dc: undefined },
   });
-  const root = roots.data?.Roots?.find(({ Active }) => Active);
   const own = certificatesOf(metrics, debug?.AutoEncryptTLS === true);
   const time = now.value;
-  const all = root ? [...own, rateCertificate("connect_ca", Date.parse(root.NotAfter) - time)] : own;
+  const all = [...own, ...activeRootOf(roots.data, time)];
   return (
     <Card title={t.certificates}>
       <ul class="rows">
@@ -87,9 +82,8 @@ function Certificates({ metrics }: { metrics: Metrics }) {
 }
 
 function Releases() {
-  const members = useMembers()?.filter(({ Status }) => Status !== memberLeft);
-  const versionOf = useMemberVersions();
-  const byRelease = [...grouped(members ?? [], ({ Name }) => versionOf(Name) ?? "")].sort(([a], [b]) => compareNames(b, a));
+  const members = useMembers()?.filter(({ Status }) => Status !== memberStatus.left);
+  const byRelease = [...grouped(members ?? [], (member) => releaseOf(member) ?? "")].sort(([a], [b]) => compareNames(b, a));
   const all = (
     <a class="link small" href={href(["nodes"], {}, homeDatacenter.value)}>
       {t.allNodes}
