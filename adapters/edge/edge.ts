@@ -19,8 +19,7 @@ import { readToken } from "../../plugins/http/query.ts";
 import { createEmbeddedAgent } from "../compose/embed.ts";
 import { override, tokens } from "../compose/tokens.ts";
 import { createClock } from "../web/clock.ts";
-import { fetchClient } from "../web/http-client.ts";
-import { createRuntime } from "../web/runtime.ts";
+import { createRuntimeWithFetch } from "../web/runtime.ts";
 import { uncompressed } from "../web/uncompressed.ts";
 import type { ObjectState } from "./platform.ts";
 import { agentDefaults, configOf, type ConsulVariables, tokenOf } from "./settings.ts";
@@ -69,7 +68,7 @@ export class Consul {
     const start = () =>
       createEmbeddedAgent(
         {
-          createRuntime: (logging) => ({ ...createRuntime({ ...logging, openCells }), httpClient: fetchClient(createClock()) }),
+          createRuntime: (logging) => createRuntimeWithFetch({ ...logging, openCells }),
           overrides: [override(tokens.port("alarms"), () => alarms)],
           settings: { ...agentDefaults, ui: this.#hasUi },
           plugins: [httpPlugin],

@@ -2,10 +2,8 @@
 import { AgentError } from "../../core/types/errors.ts";
 import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent } from "../compose/embed.ts";
 import type { OpenCells } from "./cells.ts";
-import { createClock } from "./clock.ts";
-import { fetchClient } from "./http-client.ts";
 import { openIndexedDb } from "./indexed-db.ts";
-import { createRuntime } from "./runtime.ts";
+import { createRuntimeWithFetch } from "./runtime.ts";
 import { uncompressed } from "./uncompressed.ts";
 import { features } from "../compose/features.ts";
 import { httpPlugin } from "../../plugins/http/plugin.ts";
@@ -32,7 +30,7 @@ export async function createAgent({ openCells = platformCells, ...options }: Cre
     refuse("Cannot listen or join: browsers and edge runtimes have no sockets. Ask the agent with agent.fetch");
   return createEmbeddedAgent(
     {
-      createRuntime: (logging) => ({ ...createRuntime({ ...logging, openCells }), httpClient: fetchClient(createClock()) }),
+      createRuntime: (logging) => createRuntimeWithFetch({ ...logging, openCells }),
       plugins: [...features, httpPlugin, uiPlugin],
     },
     { ...options, listen: "none" },

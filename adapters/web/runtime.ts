@@ -20,6 +20,7 @@ import type { OpenCells } from "./cells.ts";
 import { createClock } from "./clock.ts";
 import { webCrypto } from "./crypto.ts";
 import { webHost } from "./host.ts";
+import { fetchClient } from "./http-client.ts";
 
 export interface WebRuntimeOptions {
   readonly logSink: LogSink;
@@ -32,6 +33,12 @@ export interface WebRuntime extends Runtime {
   readonly host: Host;
   readonly logger: RootLogger;
   readonly logFollow: LogFollow;
+}
+
+/** Its agent can send requests to other hosts, for HTTP checks and for the plugin "follow". */
+export function createRuntimeWithFetch(options: WebRuntimeOptions): WebRuntime {
+  const runtime = createRuntime(options);
+  return { ...runtime, httpClient: fetchClient(runtime.clock) };
 }
 
 export function createRuntime({ logSink, logLevel, openCells }: WebRuntimeOptions): WebRuntime {
