@@ -271,12 +271,13 @@ export class Agent implements AgentApi {
 
   /**
    * Takes over the whole new configuration, or none of it: an error in it rejects with
-   * `config-invalid`. Reloads run one after the other.
+   * `config-invalid`. Reloads run one after the other. Like a registration, a reload waits for
+   * the catalog.
    */
   reload(): Promise<void> {
     const reloaded = this.#reloading.catch(() => {}).then(() => this.#reload());
     this.#reloading = reloaded;
-    return reloaded;
+    return reloaded.then(() => this.#antiEntropy.sent(this.#localState.unsentKeys()));
   }
 
   /** Reloads the configuration when its files change. Keeps the old one if a file is invalid. */
@@ -487,6 +488,7 @@ export class Agent implements AgentApi {
       admit: (bytes) => this.#role.admitRegistration?.(bytes),
       persisted,
       central: this.#central,
+      sent: (keys) => this.#antiEntropy.sent(keys),
     });
     const driver = new ChecksDriver({
       ...runtime,

@@ -16,6 +16,8 @@
  * sends the node and removes entries that it does not have locally. A denied write is tried again
  * after the next comparison. The agent token also reports a failing check whose own token is
  * denied, because tokens expire.
+ *
+ * A request that has changed something waits in `sent` until the catalog has it (sync-waiters.ts).
  */
 import type { AgentTokensApi } from "../../api/acl.ts";
 import type { ClusterApi } from "../../api/cluster.ts";
@@ -33,7 +35,8 @@ import { mapConcurrently } from "../../time/map-concurrently.ts";
 import { AgentError, failedWith, messageOf, noKnownServers, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { sameData } from "../../types/same.ts";
-import type { LocalState } from "./local.ts";
+import { checkKey, type LocalState, serviceKey } from "./local.ts";
+import { SyncWaiters } from "./sync-waiters.ts";
 
 const fullSyncInterval: Millis = 60_000;
 const retryInterval: Millis = 15_000;
@@ -86,7 +89,10 @@ const interrupted = new Error("the registrations are being replaced");
 export class AntiEntropy {
   readonly #options: AntiEntropyOptions;
   readonly #state: LocalState;
+  readonly #waiters: SyncWaiters;
   #nodeInSync = false;
+  /** The services that this round has sent. The catalog has them, even if they changed again. */
+  readonly #sentServices = new Set<string>();
   /** The services that the present servers have accepted, as they were sent. */
   #accepted = new WeakSet<ServiceFields>();
   /** True if the catalog had another ID or address under this name at the last comparison. */
@@ -95,6 +101,8 @@ export class AntiEntropy {
   #wantsFull = false;
   #wantsChanges = false;
   #stopped = true;
+  /** False after `stop`, and while a start takes long. */
+  #mayWait = true;
   #pauses = 0;
   #timer: Timer | undefined;
   #timerAt: Millis = Number.POSITIVE_INFINITY;
@@ -103,10 +111,14 @@ export class AntiEntropy {
   constructor(options: AntiEntropyOptions) {
     this.#options = options;
     this.#state = options.state;
+    this.#waiters = new SyncWaiters(options.clock, (key) => options.state.isUnsent(key));
+    this.#waiters.isOutage = true;
   }
 
   start(): void {
     this.#stopped = false;
+    this.#mayWait = true;
+    this.#waiters.isOutage = false;
     this.#state.onChange(() => this.#want(false));
     this.#want(true);
   }
@@ -116,6 +128,7 @@ export class AntiEntropy {
     if (this.#stopped) return;
     this.#nodeInSync = false;
     this.#accepted = new WeakSet();
+    this.#waiters.isOutage = false;
     const { random } = this.#options;
     const stagger = newsStagger * (this.#scale() - 1);
     if (stagger === 0) this.#want(true);
@@ -133,6 +146,20 @@ export class AntiEntropy {
     }
   }
 
+  /**
+   * Resolves when the catalog has the present or a later state of these services and checks, when
+   * sending them has failed, or after a bounded wait. Never rejects.
+   */
+  async sent(keys: readonly string[]): Promise<void> {
+    const unsent = keys.filter((key) => this.#state.isUnsent(key));
+    if (unsent.length === 0 || !this.#mayWait) return;
+    // An earlier attempt may have failed, and the next one would come too late.
+    this.#want(false);
+    await this.#waiters.wait(unsent);
+    // The start itself may be waiting, for a plugin that registers one service after another.
+    if (this.#stopped) this.#mayWait = false;
+  }
+
   /** Resolves when each change was sent, or at least tried. */
   settled(): Promise<void> {
     if (!this.#running) return Promise.resolve();
@@ -145,6 +172,8 @@ export class AntiEntropy {
    */
   stop(): void {
     this.#stopped = true;
+    this.#mayWait = false;
+    this.#waiters.release(this.#waiters.latest);
     this.#timer?.cancel();
     this.#state.onChange(() => {});
   }
@@ -160,21 +189,24 @@ export class AntiEntropy {
   }
 
   async #run(): Promise<void> {
-    let failed = false;
-    while (!this.#stopped && !failed && this.#pauses === 0 && (this.#wantsFull || this.#wantsChanges)) {
+    while (!this.#stopped && this.#pauses === 0 && (this.#wantsFull || this.#wantsChanges)) {
       const full = this.#wantsFull;
+      const { latest } = this.#waiters;
       this.#wantsFull = false;
       this.#wantsChanges = false;
       try {
         if (full) await this.#compare();
         await this.#push();
+        this.#waiters.release(0);
       } catch (error) {
         if (error === interrupted) {
           this.#wantsFull ||= full;
           this.#wantsChanges = true;
           continue;
         }
-        failed = true;
+        if (!isRefusal(error)) this.#waiters.isOutage = true;
+        this.#waiters.release(latest);
+        this.#armEvery(retryInterval);
         const silent = error instanceof AgentError && error.code === "closed";
         if (!silent)
           this.#options.logger
@@ -186,9 +218,11 @@ export class AntiEntropy {
     }
     this.#running = false;
     for (const resolve of this.#idle.splice(0)) resolve();
-    if (this.#stopped) return;
-    const interval = failed ? retryInterval : fullSyncInterval;
-    this.#armFor(interval + between(this.#options.random, 0, interval * this.#scale()));
+    this.#armEvery(fullSyncInterval);
+  }
+
+  #armEvery(interval: Millis): void {
+    if (!this.#stopped) this.#armFor(interval + between(this.#options.random, 0, interval * this.#scale()));
   }
 
   /** Compares everything after `delay` at the latest. Changes in between do not postpone it. */
@@ -213,6 +247,7 @@ export class AntiEntropy {
   /** Marks all differences. Records that only the catalog has will be deleted. */
   async #compare(): Promise<void> {
     const remote = await this.#remote();
+    this.#waiters.isOutage = false;
     if (this.#pauses > 0 || this.#stopped) throw interrupted;
     this.#nodeInSync = remote.node !== undefined && sameNode(remote.node, this.#options.node(), this.#nodeInSync);
     const { id, address } = this.#options.node();
@@ -252,6 +287,7 @@ export class AntiEntropy {
     const { services, outOfSyncServices, outOfSyncChecks, removedServices, removedChecks } = this.#state;
     // If another agent holds this name, the servers refuse the node, and its services must stay.
     if (this.#isNodeOfOther) await this.#pushNode();
+    this.#sentServices.clear();
     let refusal: AgentError | undefined;
     const attempt = async (act: () => Promise<void>): Promise<void> => {
       try {
@@ -270,27 +306,29 @@ export class AntiEntropy {
     });
     // The catalog removes checks with their service, whose token could not name them afterwards.
     for (const [id, entry] of removedChecks) if (gone.has(entry?.check.serviceId)) removedChecks.delete(id);
-    for (const id of [...removedChecks.keys()]) if (removedChecks.has(id)) await attempt(() => this.#remove("check", id));
+    await this.#forEach([...removedChecks.keys()], async (id) => {
+      if (removedChecks.has(id)) await attempt(() => this.#remove("check", id));
+    });
     await this.#forEach([...outOfSyncServices], async (id) => {
       const entry = services.get(id);
       if (entry?.inSync === false) await attempt(() => this.#pushService(id, entry));
     });
-    for (const ids of this.#batchesOf([...outOfSyncChecks])) {
-      if (ids.length > 1) await this.#pushTogether(ids);
+    await this.#forEach(this.#batchesOf([...outOfSyncChecks]), async (ids) => {
+      if (await this.#pushTogether(ids)) return;
       for (const id of ids) for (const entry of this.#owed([id])) await attempt(() => this.#pushCheck(id, entry));
-    }
+    });
     if (refusal !== undefined) throw refusal;
     await this.#pushNode();
   }
 
   /**
-   * Sends for several services at a time, so that the servers commit them together. Begins nothing
+   * Sends several commands at a time, so that the servers commit them together. Begins nothing
    * after a failure, and throws it when the other calls have ended.
    */
-  async #forEach(ids: readonly string[], send: (id: string) => Promise<void>): Promise<void> {
+  async #forEach<Item>(items: readonly Item[], send: (item: Item) => Promise<void>): Promise<void> {
     const failures: unknown[] = [];
-    await mapConcurrently(ids, this.#nodeInSync ? callsMax : 1, async (id) => {
-      if (failures.length === 0) await send(id).catch((error: unknown) => failures.push(error));
+    await mapConcurrently(items, this.#nodeInSync ? callsMax : 1, async (item) => {
+      if (failures.length === 0) await send(item).catch((error: unknown) => failures.push(error));
     });
     if (failures.length > 0) throw failures[0];
   }
@@ -307,6 +345,7 @@ export class AntiEntropy {
     const isService = kind === "service";
     const removed = isService ? this.#state.removedServices : this.#state.removedChecks;
     const subject = { serviceId: isService ? id : undefined, checkId: isService ? undefined : id };
+    const { latest } = this.#waiters;
     let denial: Denial;
     // The token may have ended with its service.
     for (const token of new Set([this.#tokenOf(removed.get(id)), this.#tokenOf(undefined)])) {
@@ -316,6 +355,7 @@ export class AntiEntropy {
       if (denial === undefined) break;
     }
     removed.delete(id);
+    this.#waiters.release(latest, [isService ? serviceKey(id) : checkKey(id)]);
     const denied = `${isService ? "Service" : "Check"} deregistration`;
     this.#report(denial, { done: `Deregistered ${kind}`, denied }, { [kind]: id });
   }
@@ -341,9 +381,8 @@ export class AntiEntropy {
    */
   #owed(ids: readonly string[]): readonly LocalCheck[] {
     const { services, checks } = this.#state;
-    return ids
-      .flatMap((id) => checks.get(id) ?? [])
-      .filter(({ inSync, check }) => !inSync && services.get(check.serviceId)?.inSync !== false);
+    const isKnown = (id: string): boolean => services.get(id)?.inSync !== false || this.#sentServices.has(id);
+    return ids.flatMap((id) => checks.get(id) ?? []).filter(({ inSync, check }) => !inSync && isKnown(check.serviceId));
   }
 
   /** Splits checks into lists of IDs that have the same token, and fit into one command. */
@@ -364,16 +403,17 @@ export class AntiEntropy {
     return batches;
   }
 
-  /** A command that fails changes nothing. Its checks stay out of sync, to be sent one by one. */
-  async #pushTogether(ids: readonly string[]): Promise<void> {
+  /** Returns false if the checks have to be sent one by one. A failed command changes nothing. */
+  async #pushTogether(ids: readonly string[]): Promise<boolean> {
+    const { latest } = this.#waiters;
     const owed = this.#owed(ids);
     const token = this.#tokenOf(owed[0]);
     const entries = owed.filter((entry) => this.#tokenOf(entry) === token);
-    if (entries.length < 2) return;
+    if (entries.length < 2) return false;
     try {
-      if ((await this.#register(undefined, entries, token)) !== undefined) return;
+      if ((await this.#register(undefined, entries, token)) !== undefined) return false;
     } catch (error) {
-      if (isRefusal(error)) return;
+      if (isRefusal(error)) return false;
       throw error;
     }
     for (const entry of entries) {
@@ -381,29 +421,36 @@ export class AntiEntropy {
       if (this.#state.checks.get(checkId) === entry) this.#state.markCheck(checkId, true);
       this.#options.logger.log("info", "Synced check", { check: checkId });
     }
+    this.#waiters.release(latest, entries.map(keyOfCheck));
+    return entries.length === owed.length;
   }
 
   /** Syncs a service in one command with its out-of-sync checks that have the same token. */
   async #pushService(id: string, entry: LocalService): Promise<void> {
     const { service } = entry;
+    const { latest } = this.#waiters;
     const token = this.#tokenOf(entry);
     const checks = this.#state.checksOf(id).filter((check) => !check.inSync && this.#tokenOf(check) === token);
     const denial = await this.#register(service, checks, token);
     if (denial === undefined) this.#accepted.add(service);
+    this.#sentServices.add(id);
     // The service may have changed meanwhile. Then it is still out of sync.
     if (this.#state.services.get(id)?.service === service) this.#state.markService(id, true);
     for (const sent of checks)
       if (this.#state.checks.get(sent.check.checkId) === sent) this.#state.markCheck(sent.check.checkId, true);
     this.#report(denial, { done: "Synced service", denied: "Service registration" }, { service: id });
     if (denial !== undefined) for (const check of checks) await this.#pushDenied(check, token);
+    this.#waiters.release(latest, [serviceKey(id), ...checks.map(keyOfCheck)]);
   }
 
   async #pushCheck(id: string, entry: LocalCheck): Promise<void> {
+    const { latest } = this.#waiters;
     const token = this.#tokenOf(entry);
     const denial = await this.#register(undefined, [entry], token);
     if (this.#state.checks.get(id) === entry) this.#state.markCheck(id, true);
     this.#report(denial, { done: "Synced check", denied: "Check registration" }, { check: id });
     if (denial !== undefined) await this.#pushDenied(entry, token);
+    this.#waiters.release(latest, [checkKey(id)]);
   }
 
   /**
@@ -475,6 +522,7 @@ export class AntiEntropy {
     if (this.#pauses > 0 || this.#stopped) throw interrupted;
     try {
       const result = await this.#options.store.write(command, { token });
+      this.#waiters.isOutage = false;
       if (result.kind === "rejected") throw rejected(result.message);
       return undefined;
     } catch (error) {
@@ -482,6 +530,10 @@ export class AntiEntropy {
       throw error;
     }
   }
+}
+
+function keyOfCheck({ check }: LocalCheck): string {
+  return checkKey(check.checkId);
 }
 
 /** True if the catalog has refused one command. Without a server, all others would fail too. */

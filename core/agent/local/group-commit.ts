@@ -14,6 +14,7 @@
 import type { CheckRecord } from "../../catalog/model/records.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../definitions/definitions.ts";
 import { mapConcurrently } from "../../time/map-concurrently.ts";
+import { checkKey, serviceKey } from "./local.ts";
 import type { Persisted } from "./persisted.ts";
 
 /** The changes of a group are made in one turn. */
@@ -112,9 +113,6 @@ interface Change {
   /** The error that has kept it from the disk. */
   failure: unknown;
 }
-
-const serviceKey = (id: string): string => `service ${id}`;
-const checkKey = (id: string): string => `check ${id}`;
 
 /** The files that one group writes and deletes. */
 export class FileChanges {

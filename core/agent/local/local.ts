@@ -19,6 +19,10 @@ export interface ServiceDefaults {
   touch(id: string): void;
 }
 
+/** Services and checks have separate IDs. These keys let them share a map. */
+export const serviceKey = (id: string): string => `service ${id}`;
+export const checkKey = (id: string): string => `check ${id}`;
+
 export class LocalState {
   readonly #services = new Map<string, LocalService>();
   readonly #checks = new Map<string, LocalCheck>();
@@ -65,6 +69,19 @@ export class LocalState {
 
   get outOfSyncChecks(): ReadonlySet<string> {
     return this.#owedChecks;
+  }
+
+  /** True if the catalog may lack the last change, or the removal, of a service or check. */
+  isUnsent(key: string): boolean {
+    const id = key.slice(key.indexOf(" ") + 1);
+    if (key === serviceKey(id)) return this.#owedServices.has(id) || this.removedServices.has(id);
+    return this.#owedChecks.has(id) || this.removedChecks.has(id);
+  }
+
+  /** The keys of all services and checks for which `isUnsent` is true. */
+  unsentKeys(): readonly string[] {
+    const services = [...this.#owedServices, ...this.removedServices.keys()];
+    return [...services.map(serviceKey), ...[...this.#owedChecks, ...this.removedChecks.keys()].map(checkKey)];
   }
 
   /** Returns the current checks of a service. */

@@ -26,7 +26,7 @@ import { sizeOf } from "../../catalog/model/size.ts";
 import type { ChecksDriver } from "../checks/driver.ts";
 import type { CentralConfig } from "./central-config.ts";
 import { checkFields, checksOf, type PortHolders, requireAllowed, serviceFields, sidecarPort } from "./definition.ts";
-import type { LocalState } from "./local.ts";
+import { checkKey, type LocalState, serviceKey } from "./local.ts";
 import type { KeptTtlState } from "./file-formats.ts";
 import { type FileChanges, GroupCommit } from "./group-commit.ts";
 import type { Persisted } from "./persisted.ts";
@@ -52,6 +52,8 @@ export interface RegistrationsOptions {
   /** Throws if there is no room for a registration of this size. */
   readonly admit?: (bytes: number) => void;
   readonly central?: Pick<CentralConfig, "settled"> | undefined;
+  /** Resolves when the catalog has these services and checks, or cannot get them now. */
+  readonly sent?: (keys: readonly string[]) => Promise<void>;
 }
 
 export class Registrations implements LocalApi {
@@ -96,21 +98,30 @@ export class Registrations implements LocalApi {
     options: { readonly replaceExistingChecks?: boolean; readonly permit?: Permit } = {},
   ): Promise<void> {
     refuseIf(validateServiceDefinition(given));
-    await this.#change((files) => this.#registerService(files, given, options.replaceExistingChecks === true), options.permit);
+    const replacesChecks = options.replaceExistingChecks === true;
+    const ids = await this.#change((files) => this.#registerService(files, given, replacesChecks), options.permit);
     if (given.kind !== "" || given.sidecar !== undefined) await this.#options.central?.settled();
+    const checks = ids.flatMap((id) => this.#state.checksOf(id));
+    if (replacesChecks)
+      for (const entry of this.#state.removedChecks.values())
+        if (entry && ids.includes(entry.check.serviceId)) checks.push(entry);
+    await this.#options.sent?.([...ids.map(serviceKey), ...checks.map(({ check }) => checkKey(check.checkId))]);
   }
 
-  deregisterService(id: string, permit?: Permit): Promise<void> {
-    return this.#change((files) => this.#deregisterService(files, id), permit);
+  async deregisterService(id: string, permit?: Permit): Promise<void> {
+    await this.#change((files) => this.#deregisterService(files, id), permit);
+    await this.#options.sent?.([serviceKey(id), serviceKey(sidecarName(id))]);
   }
 
   async registerCheck(given: CheckDefinition, permit?: Permit): Promise<void> {
     refuseIf(validateCheckDefinition(given));
-    return this.#change((files) => this.#registerCheck(files, given), permit);
+    await this.#change((files) => this.#registerCheck(files, given), permit);
+    await this.#options.sent?.([checkKey(idOf(given))]);
   }
 
-  deregisterCheck(id: string, permit?: Permit): Promise<void> {
-    return this.#change((files) => this.#deregisterCheck(files, id), permit);
+  async deregisterCheck(id: string, permit?: Permit): Promise<void> {
+    await this.#change((files) => this.#deregisterCheck(files, id), permit);
+    await this.#options.sent?.([checkKey(id)]);
   }
 
   #change<Value>(act: (files: FileChanges) => Value, permit?: Permit): Promise<Value> {
@@ -121,7 +132,8 @@ export class Registrations implements LocalApi {
     });
   }
 
-  #registerService(files: FileChanges, given: ServiceDefinition, replacesChecks: boolean): void {
+  /** Returns the IDs of the service and its sidecar. */
+  #registerService(files: FileChanges, given: ServiceDefinition, replacesChecks: boolean): readonly string[] {
     const accepted = this.#accept(given, "remote");
     const sidecar = this.#acceptSidecar(accepted, { services: this.#state.services, earlier: new Map() });
     const isNew = !this.#state.services.has(accepted.fields.id);
@@ -130,6 +142,7 @@ export class Registrations implements LocalApi {
     // The client is told that it failed, and the next start would not find the service.
     if (isNew) files.onFailure((undone) => this.#deregisterService(undone, accepted.fields.id));
     for (const service of services) this.#addAndPersist(files, service, replacesChecks);
+    return services.map(({ fields }) => fields.id);
   }
 
   #addsData({ fields, checks }: AcceptedService): boolean {
@@ -239,6 +252,7 @@ export class Registrations implements LocalApi {
       throw rejected(`CheckID ${JSON.stringify(checkId)} does not have associated TTL`);
     // Otherwise a crash could bring the old status back. A lost heartbeat only ends the TTL sooner.
     await this.#statusWrites.get(checkId)?.written;
+    await this.#options.sent?.([checkKey(checkId)]);
   }
 
   checkRuns(checkId: string): CheckRuns {
@@ -261,8 +275,10 @@ export class Registrations implements LocalApi {
     return { ...this.checkRuns(checkId), output: this.#options.config().discardCheckOutput ? "" : withBareUrls(output) };
   }
 
-  setServiceMaintenance(id: string, enable: boolean, reason: string, token = "", permit?: Permit): Promise<boolean> {
-    return this.#change((files) => this.#setServiceMaintenance(files, id, enable, reason, token), permit);
+  async setServiceMaintenance(id: string, enable: boolean, reason: string, token = "", permit?: Permit): Promise<boolean> {
+    const exists = await this.#change((files) => this.#setServiceMaintenance(files, id, enable, reason, token), permit);
+    await this.#options.sent?.([checkKey(serviceMaintenanceId(id))]);
+    return exists;
   }
 
   #setServiceMaintenance(files: FileChanges, id: string, enable: boolean, reason: string, token: string): boolean {
@@ -277,10 +293,11 @@ export class Registrations implements LocalApi {
     return true;
   }
 
-  setNodeMaintenance(enable: boolean, reason: string, token = ""): Promise<void> {
+  async setNodeMaintenance(enable: boolean, reason: string, token = ""): Promise<void> {
     const notes = reason === "" ? nodeMaintenanceReason : reason;
     const check = { ...maintenanceCheck, checkId: nodeMaintenanceId, name: "Node Maintenance Mode", notes, serviceId: "" };
-    return this.#change((files) => this.#setMaintenance(files, enable, check, token));
+    await this.#change((files) => this.#setMaintenance(files, enable, check, token));
+    await this.#options.sent?.([checkKey(nodeMaintenanceId)]);
   }
 
   /**
