@@ -190,6 +190,6 @@ async function isDirectory(path: string): Promise<boolean> {
 /** Words an error of the disk so that it helps an operator. */
 export function storageFailed(what: string, cause: unknown): AgentError {
   if (cause instanceof AgentError) return cause;
-  const full = errnoOf(cause) === "ENOSPC" ? ". Free some space and restart the agent" : "";
+  const full = errnoOf(cause) === "ENOSPC" ? ". Free some space" : "";
   return new AgentError("storage-failed", { cause, message: `Cannot ${what}: ${goText(cause)}${full}` });
 }

@@ -1,18 +1,18 @@
 /**
  * The Raft log in a directory. Carries out the steps that wal-log.ts plans, one after the other.
  *
- * After a failed step, the store refuses everything, because nobody knows what the disk holds until
- * it is read again.
+ * After a failed step, nobody knows what the disk holds. So the next write first opens the log
+ * again, as a start does: it reads the files, and writes their end once more (see wal-log.ts).
  */
 import type { Clock, Timer } from "../../core/ports/clock.ts";
-import type { HardState, LogEntry, RaftStore, RaftWrite } from "../../core/ports/storage.ts";
+import type { RaftStore, RaftWrite, StoredLog } from "../../core/ports/storage.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, assert, unreachable } from "../../core/types/errors.ts";
 import type { LogIndex, Millis } from "../../core/types/ids.ts";
-import type { Directory, OpenFile } from "./directory.ts";
+import { type Directory, type OpenFile, unfinishedSuffix } from "./directory.ts";
 import { saltBytes } from "./wal.ts";
-import { type FileStep, WalLog } from "./wal-log.ts";
-import { markName } from "./wal-mark.ts";
+import { type FileStep, WalLog, type WalOpened } from "./wal-log.ts";
+import { encodeMark, markName, type WalEnd } from "./wal-mark.ts";
 import { defaultSectorBytes } from "./wal-tear.ts";
 
 /**
@@ -21,8 +21,10 @@ import { defaultSectorBytes } from "./wal-tear.ts";
  */
 const segmentBytes = 4 * 1024 * 1024;
 const extendBytes = 1024 * 1024;
-/** After this long without a write, the log is idle. Then the store notes how far it is durable. */
+/** This long after a change, the store notes how far the log is durable and committed. */
 const markAfter: Millis = 1000;
+/** The file that shows whether the disk has room. It is removed at once. */
+const probeName = `room${unfinishedSuffix}`;
 /** The log has no file that is longer than this. */
 const fileBytesMax = 256 * 1024 * 1024;
 
@@ -47,49 +49,56 @@ type StoreStep = FileStep | { readonly kind: "writeSynced"; readonly at: number;
 export class WalRaftStore implements RaftStore {
   readonly #options: WalRaftStoreOptions;
   readonly #directory: Directory;
-  readonly #log: WalLog;
+  #log: WalLog;
   /** The segment that is being written. */
   #file: OpenFile | undefined;
   #loaded = false;
-  #broken: AgentError | undefined;
+  #closed = false;
+  /**
+   * Set from a failed step until the log has been opened again. The files must then end between
+   * these two sequence numbers: with or without the record that was being written.
+   */
+  #failed: { readonly sequenceMin: number; readonly sequenceMax: number } | undefined;
   #busy = false;
-  /** Number of batches written. If it has not changed while the timer ran, the log is idle. */
-  #writes = 0;
+  #committed: LogIndex = 0;
+  /** Where the log ended after the last write that succeeded. Undefined before there was one. */
+  #durable: WalEnd | undefined;
   #timer: Timer | undefined;
   #noting: Promise<void> = Promise.resolve();
 
   constructor(options: WalRaftStoreOptions) {
     this.#options = options;
     this.#directory = options.directory;
-    this.#log = new WalLog({
-      path: options.directory.path,
-      salt: () => options.randomBytes(saltBytes),
-      segmentBytes: options.segmentBytes ?? segmentBytes,
-      extendBytes: options.extendBytes ?? extendBytes,
-      sectorBytes: options.sectorBytes ?? defaultSectorBytes,
-    });
+    this.#log = this.#newLog();
   }
 
-  async load(): Promise<{ readonly hardState: HardState; readonly entries: readonly LogEntry[]; readonly compacted: LogIndex }> {
+  async load(): Promise<StoredLog> {
     assert(!this.#loaded, "a log is loaded once");
     this.#loaded = true;
-    const directory = this.#directory;
+    const what = `open the log in ${this.#directory.path}`;
+    // A directory that cannot be made or synced is noticed below, when it is read or written.
+    const unmade = await this.#directory.make().then(
+      () => undefined,
+      (error: unknown) => this.#worded(what, error),
+    );
+    let opened: WalOpened;
     try {
-      await directory.make();
-      const names = await directory.list();
-      const { segments, unfinished } = WalLog.sort(names);
-      for (const name of unfinished) await directory.remove(name);
-      if (names.includes(markName)) this.#log.readMark(await this.#bytesOf(markName));
-      for (const [at, name] of segments.entries()) this.#log.read(name, await this.#bytesOf(name), at === segments.length - 1);
-      const opened = this.#log.open();
-      const last = segments[segments.length - 1];
-      if (last !== undefined) this.#file = await directory.open(last, "change", true);
-      await this.#perform(opened.steps);
-      if (opened.torn !== undefined) this.#options.onTornTail(`${directory.path}/${opened.torn.name}`, opened.torn.offset);
-      this.#markWhenIdle();
-      return { hardState: opened.hardState, entries: opened.entries, compacted: opened.compacted };
+      opened = await this.#read();
     } catch (error) {
-      throw this.#break(error instanceof AgentError ? error : directory.failed(`open the log in ${directory.path}`, error));
+      this.#closed = true;
+      throw error instanceof AgentError ? error : (unmade ?? this.#worded(what, error));
+    }
+    const { hardState, entries, compacted, committed } = opened;
+    this.#committed = committed;
+    try {
+      if (unmade !== undefined) throw unmade;
+      await this.#requireRoom();
+      await this.#settle(opened);
+      this.#succeeded();
+      return { hardState, entries, compacted, committed };
+    } catch (error) {
+      this.#failed = { sequenceMin: this.#log.nextSequence, sequenceMax: this.#log.nextSequence };
+      return { hardState, entries, compacted, committed, writeFailure: this.#worded(what, error).message };
     }
   }
 
@@ -105,10 +114,16 @@ export class WalRaftStore implements RaftStore {
     await this.#do(`delete old segments of the log in ${path}`, () => this.#log.removeUpTo(index), onProgress);
   }
 
+  noteCommitted(index: LogIndex): void {
+    if (index <= this.#committed) return;
+    this.#committed = index;
+    this.#noteSoon();
+  }
+
   async close(): Promise<void> {
     this.#timer?.cancel();
-    if (this.#file !== undefined && this.#broken === undefined && !this.#busy) this.#note();
-    this.#broken ??= new AgentError("closed", { message: "Cannot write: the log is closed" });
+    if (!this.#closed) this.#note();
+    this.#closed = true;
     const file = this.#file;
     this.#file = undefined;
     await this.#noting;
@@ -116,40 +131,121 @@ export class WalRaftStore implements RaftStore {
   }
 
   async #do(what: string, plan: () => readonly StoreStep[], onProgress?: () => void): Promise<void> {
-    if (this.#broken !== undefined) throw this.#broken;
-    assert(this.#file !== undefined, "a log is loaded before it is written");
+    if (this.#closed) throw closed();
+    assert(this.#loaded, "a log is loaded before it is written");
     assert(!this.#busy, "one write at a time");
     this.#busy = true;
+    let sequenceMin = this.#log.nextSequence;
     try {
+      if (this.#failed !== undefined) {
+        await this.#reopen(this.#failed);
+        this.#failed = undefined;
+        sequenceMin = this.#log.nextSequence;
+      }
       await this.#perform(plan(), onProgress);
     } catch (error) {
-      throw this.#break(error instanceof AgentError ? error : this.#directory.failed(what, error));
+      this.#failed ??= { sequenceMin, sequenceMax: this.#log.nextSequence };
+      throw this.#worded(what, error);
     } finally {
       this.#busy = false;
     }
-    this.#writes++;
-    this.#markWhenIdle();
+    this.#succeeded();
   }
 
-  #markWhenIdle(): void {
-    const { clock } = this.#options;
-    if (clock === undefined || this.#timer !== undefined || this.#broken !== undefined) return;
-    const writes = this.#writes;
-    this.#timer = clock.after(markAfter, () => {
-      this.#timer = undefined;
-      if (this.#broken !== undefined) return;
-      if (this.#busy || this.#writes !== writes) this.#markWhenIdle();
-      else this.#note();
+  /**
+   * Opens the log again, as a start does. Throws `wal-corrupt` if the files are not what this
+   * process has left: the disk has lost confirmed records, or another process has written here.
+   */
+  async #reopen({ sequenceMin, sequenceMax }: { readonly sequenceMin: number; readonly sequenceMax: number }): Promise<void> {
+    const file = this.#file;
+    this.#file = undefined;
+    await file?.close().catch(() => undefined); // it may report the failure once more
+    await this.#directory.make();
+    // This comes first, because it is cheap: reading the log at every attempt would not be.
+    await this.#requireRoom();
+    this.#log = this.#newLog();
+    const opened = await this.#read();
+    const found = this.#log.nextSequence;
+    if (found < sequenceMin || found > sequenceMax)
+      throw new AgentError("wal-corrupt", {
+        message: `Cannot write the log in ${this.#directory.path} again: it ends before record ${found}, and this server has left it before record ${sequenceMin}. Check the disk, and restart the server`,
+      });
+    await this.#settle(opened);
+  }
+
+  /** Reads all files into a log that has read nothing yet. Changes nothing. */
+  async #read(): Promise<WalOpened> {
+    const names = await this.#directory.list();
+    const { segments } = WalLog.sort(names);
+    // A mark that is being written could be newer than the list of segments.
+    await this.#noting;
+    if (names.includes(markName)) this.#log.readMark(await this.#bytesOf(markName));
+    for (const [at, name] of segments.entries()) this.#log.read(name, await this.#bytesOf(name), at === segments.length - 1);
+    return this.#log.open(this.#failed !== undefined);
+  }
+
+  /** Makes what was read durable, and opens the last segment for writing. */
+  async #settle({ steps, torn }: WalOpened): Promise<void> {
+    const [first] = steps;
+    if (first?.kind === "write" || first?.kind === "sync") this.#file = await this.#directory.open(first.name, "change", true);
+    await this.#perform(steps);
+    if (torn !== undefined) this.#options.onTornTail(`${this.#directory.path}/${torn.name}`, torn.offset);
+  }
+
+  /**
+   * Removes unfinished files, and fails unless the disk has room for a new file and one extension.
+   * A small record may still fit into the zeros of the last segment. If that counted as success,
+   * the server would be elected again and again, and fail at its first larger write.
+   */
+  async #requireRoom(): Promise<void> {
+    const directory = this.#directory;
+    for (const name of WalLog.sort(await directory.list()).unfinished) await directory.remove(name);
+    const file = await directory.open(probeName, "create");
+    try {
+      // The offset also tests a limit on the size of files. The hole before it takes no space.
+      await file.write(this.#options.segmentBytes ?? segmentBytes, new Uint8Array(this.#options.extendBytes ?? extendBytes));
+    } finally {
+      await file.close().finally(() => directory.remove(probeName));
+    }
+  }
+
+  #newLog(): WalLog {
+    const options = this.#options;
+    return new WalLog({
+      path: options.directory.path,
+      salt: () => options.randomBytes(saltBytes),
+      segmentBytes: options.segmentBytes ?? segmentBytes,
+      extendBytes: options.extendBytes ?? extendBytes,
+      sectorBytes: options.sectorBytes ?? defaultSectorBytes,
+    });
+  }
+
+  #succeeded(): void {
+    this.#durable = this.#log.end;
+    this.#noteSoon();
+  }
+
+  #noteSoon(): void {
+    if (this.#closed) return;
+    this.#timer ??= this.#options.clock?.after(markAfter, () => {
+      // The next note waits for this one, so that notes do not pile up on a disk that hangs.
+      this.#note();
+      const noted = { durable: this.#durable, committed: this.#committed };
+      void this.#noting.then(() => {
+        this.#timer = undefined;
+        if (noted.durable !== this.#durable || noted.committed !== this.#committed) this.#noteSoon();
+      });
     });
   }
 
   /**
-   * Notes how far the log is durable. If that fails, a later start cannot detect the loss of
-   * confirmed records; nothing else depends on it.
+   * Notes how far the log is durable and committed. If that fails, a later start knows less;
+   * nothing else depends on it.
    */
   #note(): void {
-    const step = this.#log.mark();
-    this.#noting = this.#noting.then(() => this.#perform([step])).catch(() => undefined);
+    if (this.#durable === undefined) return;
+    const bytes = encodeMark({ ...this.#durable, committed: this.#committed });
+    this.#noting = this.#noting.then(() => this.#overwrite(markName, bytes)).catch(() => undefined);
   }
 
   async #perform(steps: readonly StoreStep[], onProgress?: () => void): Promise<void> {
@@ -181,9 +277,6 @@ export class WalRaftStore implements RaftStore {
         case "remove":
           await directory.remove(step.name);
           break;
-        case "note":
-          await this.#overwrite(step.name, step.bytes);
-          break;
         case "syncNames":
           await directory.sync();
           break;
@@ -194,7 +287,7 @@ export class WalRaftStore implements RaftStore {
   }
 
   #open(): OpenFile {
-    if (this.#file === undefined) throw this.#broken ?? new AgentError("closed", { message: "Cannot write: the log is closed" });
+    if (this.#file === undefined) throw closed();
     return this.#file;
   }
 
@@ -219,10 +312,13 @@ export class WalRaftStore implements RaftStore {
     }
   }
 
-  #break(error: AgentError): AgentError {
-    this.#broken ??= error;
-    return error;
+  #worded(what: string, error: unknown): AgentError {
+    return error instanceof AgentError ? error : this.#directory.failed(what, error);
   }
+}
+
+function closed(): AgentError {
+  return new AgentError("closed", { message: "Cannot write: the log is closed" });
 }
 
 /** True for a step that waits for the disk. */

@@ -68,7 +68,10 @@ export class SnapshotFiles implements SnapshotStore {
    * client agent has no snapshots.
    */
   #open(): Promise<void> {
-    this.#opened ??= this.#prepare();
+    this.#opened ??= this.#prepare().catch((error: unknown) => {
+      this.#opened = undefined;
+      throw error;
+    });
     return this.#opened;
   }
 
@@ -84,8 +87,11 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   async latest(): Promise<SnapshotMeta | undefined> {
-    await this.#open();
-    const names = await this.#names();
+    // A directory that cannot be written can still be read. The next save tries to open it again.
+    const names = await this.#open().then(
+      () => this.#names(),
+      (error: unknown) => this.#names().catch(() => Promise.reject(error)),
+    );
     for (const name of names) {
       const known = this.#checked.get(name);
       if (known !== undefined) return known;

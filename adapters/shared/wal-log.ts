@@ -5,7 +5,7 @@
  *
  *   0000000000000001.wal   full, never written again; deleted as a whole once a snapshot covers its entries
  *   0000000000000002.wal   the last one: a header, records, and zeros up to where the file was extended
- *   durable                how far the log was durable when it was last idle or closed: wal-mark.ts
+ *   durable                how far the log was durable and committed a moment ago: wal-mark.ts
  *
  * A batch takes one write and one sync. The file is extended with zeros ahead of the records, so
  * that most syncs need not touch its metadata. A new segment is created under another name, synced
@@ -36,7 +36,7 @@ import {
   scanSegment,
 } from "./wal.ts";
 import { encodeBatch, type WalBatch, WalContents } from "./wal-batch.ts";
-import { decodeMark, encodeMark, markName, missingBefore, type WalMark } from "./wal-mark.ts";
+import { decodeMark, isMarkOf, markName, missingBefore, type WalEnd, type WalMark } from "./wal-mark.ts";
 
 /** One step of a plan. Each requires that the one before has succeeded. */
 export type FileStep =
@@ -46,11 +46,6 @@ export type FileStep =
   | { readonly kind: "sync"; readonly name: string }
   | { readonly kind: "rename"; readonly from: string; readonly to: string }
   | { readonly kind: "remove"; readonly name: string }
-  /**
-   * Writes the beginning of a small file, which is created if it is missing. Nobody waits for it to
-   * be durable.
-   */
-  | { readonly kind: "note"; readonly name: string; readonly bytes: Bytes }
   /** Makes changes of names durable. */
   | { readonly kind: "syncNames" };
 
@@ -82,6 +77,8 @@ export interface WalOpened {
   readonly entries: readonly LogEntry[];
   /** All entries up to this index were dropped, because a snapshot holds them. 0 if none were. */
   readonly compacted: LogIndex;
+  /** The entries up to this index are committed, according to the mark. 0 without one. */
+  readonly committed: LogIndex;
   /** To be done before anybody relies on the content. */
   readonly steps: readonly FileStep[];
   /** Where an incomplete last record is cut off. */
@@ -152,6 +149,11 @@ export class WalLog {
       this.#lastRecord = { at: scanned.last, bytes: bytes.slice(scanned.last, scanned.end) };
   }
 
+  /** The sequence number of the record that is planned next. */
+  get nextSequence(): number {
+    return this.#nextSequence;
+  }
+
   /** Reads the file with the mark, if there is one. */
   readMark(bytes: Bytes): void {
     this.#mark = decodeMark(bytes);
@@ -159,26 +161,30 @@ export class WalLog {
 
   /**
    * To be called after everything was read. Throws `wal-corrupt` if the log ends before its mark.
+   * `afterFailure` means that a write of this process has failed. The zeros after the last record
+   * are then written again, too, because the disk may still hold what they were to replace.
    */
-  open(): WalOpened {
+  open(afterFailure = false): WalOpened {
     const { hardState, entries, compacted } = this.#contents;
     this.#hardState = hardState;
     const last = this.#segments[this.#segments.length - 1];
     const headers = this.#segments.map(({ header }) => header);
     const missing = this.#mark === undefined ? undefined : missingBefore(this.#mark, headers, this.#nextSequence);
     if (missing !== undefined) throw this.corrupt(last?.name ?? markName, this.#end, missing);
-    if (last === undefined) return { hardState, entries, compacted, steps: this.#beginSegment(), torn: undefined };
+    const committed = this.#mark !== undefined && isMarkOf(this.#mark, headers) ? this.#mark.committed : 0;
+    if (last === undefined) return { hardState, entries, compacted, committed, steps: this.#beginSegment(), torn: undefined };
     const { name } = last;
     const offset = this.#tornAt;
     const steps: FileStep[] = [];
     // Overwrite everything that is left of a torn record. Otherwise a later one could leave some of
     // it uncovered.
     if (offset !== undefined) steps.push({ kind: "write", name, at: offset, bytes: new Uint8Array(this.#extended - offset) });
+    else if (afterFailure) steps.push({ kind: "write", name, at: this.#end, bytes: new Uint8Array(this.#extended - this.#end) });
     const record = this.#lastRecord;
     this.#lastRecord = undefined;
     if (record !== undefined) steps.push({ kind: "write", name, ...record });
     steps.push({ kind: "sync", name }, { kind: "syncNames" });
-    return { hardState, entries, compacted, steps, torn: offset === undefined ? undefined : { name, offset } };
+    return { hardState, entries, compacted, committed, steps, torn: offset === undefined ? undefined : { name, offset } };
   }
 
   /** The steps that make a batch durable. It is durable when all of them are done. */
@@ -220,13 +226,10 @@ export class WalLog {
     return steps;
   }
 
-  /**
-   * Notes how far the log is durable. This may only be done after all planned steps, and while
-   * nothing else is being done.
-   */
-  mark(): FileStep {
+  /** Where the log ends when all planned steps are done. */
+  get end(): WalEnd {
     const { number: segment, salt } = this.#last().header;
-    return { kind: "note", name: markName, bytes: encodeMark({ segment, salt, nextSequence: this.#nextSequence }) };
+    return { segment, salt, nextSequence: this.#nextSequence };
   }
 
   corrupt(name: string, offset: number, what: string): AgentError {

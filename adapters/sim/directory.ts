@@ -66,11 +66,19 @@ export class SimDirectory implements Directory {
       write: (at, bytes) => this.#now(() => this.#files.write(file, at, bytes)),
       writeSynced: async (at, bytes) => {
         await this.#now(() => this.#files.write(file, at, bytes));
-        await this.#late(() => this.#files.sync(file));
+        await this.#sync(file);
       },
-      sync: () => this.#late(() => this.#files.sync(file)),
+      sync: () => this.#sync(file),
       close: () => Promise.resolve(),
     };
+  }
+
+  /** Like Linux, gives up the writes of a sync that fails, and still shows them to readers. */
+  #sync(file: SimFile): Promise<void> {
+    return this.#late(() => this.#files.sync(file)).catch((error: unknown) => {
+      file.unsynced = [];
+      throw error;
+    });
   }
 
   #now<Result>(act: () => Result): Promise<Result> {

@@ -73,6 +73,7 @@ export class SimDisk {
       directory: directory("wal", this.log),
       randomBytes: (length) => Uint8Array.from({ length }, () => this.#random.uint32() & 255),
       onTornTail: () => {},
+      clock: { after: (delay, fire) => this.#host.plan(delay, () => this.#host.deliver(fire)) },
       segmentBytes: this.faults.segmentBytes,
       extendBytes: this.faults.extendBytes,
       sectorBytes,

@@ -25,6 +25,24 @@ export interface RaftWrite {
   readonly entries: readonly LogEntry[];
 }
 
+/** The content of a {@link RaftStore} at the start. */
+export interface StoredLog {
+  readonly hardState: HardState;
+  readonly entries: readonly LogEntry[];
+  /**
+   * The last entry that was dropped for a snapshot. It keeps an empty log from being taken for a
+   * new one. A store that cannot lose a snapshot may leave it out.
+   */
+  readonly compacted?: LogIndex;
+  /** An index that `noteCommitted` was given before the start, not necessarily the last one. */
+  readonly committed?: LogIndex;
+  /**
+   * Why the store cannot be written, if it could only be read. Its content then counts as durable
+   * only after a `write` has succeeded.
+   */
+  readonly writeFailure?: string;
+}
+
 /**
  * Vote and log share one interface because their order matters: a vote must not be stored before an
  * earlier entry.
@@ -32,16 +50,17 @@ export interface RaftWrite {
 export interface RaftStore {
   /**
    * Returns everything that is needed to resume. Called once, at the start. An incomplete write at
-   * the end of the log is removed; corruption before that rejects with `wal-corrupt`. `compacted`
-   * is the last entry that was dropped for a snapshot. It keeps an empty log from being taken for a
-   * new one. A store that cannot lose a snapshot may leave it out.
+   * the end of the log is removed; corruption before that rejects with `wal-corrupt`.
    */
-  load(): Promise<{ readonly hardState: HardState; readonly entries: readonly LogEntry[]; readonly compacted?: LogIndex }>;
+  load(): Promise<StoredLog>;
   /**
    * Resolves when the batch is durable. After a crash, either all of it is there or nothing. Not
    * called again before it has settled. A write may take several syncs, for example when it begins
    * a new file. The store calls `onProgress` after each of them, so that a slow disk can be told
    * from one that hangs.
+   *
+   * After a rejection with `storage-failed`, the store holds all of the batch or nothing of it, and
+   * may be written again. The next batch must be right in both cases. Any other error is final.
    */
   write(batch: RaftWrite, onProgress?: () => void): Promise<void>;
   /**
@@ -49,6 +68,11 @@ export interface RaftStore {
    * in `write`.
    */
   compact(index: LogIndex, onProgress?: () => void): Promise<void>;
+  /**
+   * Says that the entries up to `index` are committed and durable. The store keeps this if it can,
+   * without a sync, for a server that starts when no leader can be elected.
+   */
+  noteCommitted?(index: LogIndex): void;
   close(): Promise<void>;
 }
 

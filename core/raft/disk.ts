@@ -7,14 +7,24 @@
  * At most one write is in flight. Everything that arrives meanwhile goes into the next one, which
  * is group commit. The driver asks for a write only when the disk is idle, so that a slow disk
  * never has a queue of writes with votes waiting behind them.
+ *
+ * After a failed write, the server does not lead, campaign, vote or acknowledge, so it counts for
+ * every majority as one that is down. It still follows a leader: it keeps entries in memory, and
+ * applies those that are committed, so that its reads stay fresh. Its replies have `cannotWrite`.
+ *
+ *   write fails ─► cannotWrite ─► the same write again, until it succeeds ─► as before
+ *                      │ too many entries in memory: it drops the applied ones (snapshots.ts)
+ *                      ▼
+ *                 lacksSnapshot ─► the term is written, then a snapshot, then the log after it
  */
 import type { RaftWrite } from "../ports/storage.ts";
 import { assert } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 import { ownVoteDurable } from "./election.ts";
 import type { WriteTicket } from "./messages.ts";
-import { acknowledgeOwed, advanceCommit } from "./replication.ts";
+import { acknowledgeOwed, advanceCommit, truncate } from "./replication.ts";
 import type { RaftState } from "./state.ts";
+import { nameSuccessor } from "./transfer.ts";
 
 export interface TakenWrite {
   readonly write: RaftWrite;
@@ -25,17 +35,32 @@ export interface TakenWrite {
 
 export function takeWrite(raft: RaftState, now: Millis): TakenWrite | undefined {
   assert(raft.inFlight === undefined, "one write in flight");
-  const { log, truncateFrom, compactTo } = raft;
-  const hardStateDue = raft.hardStateWritten < raft.hardStateVersion;
+  const { log, lacksSnapshot, written: after } = raft;
+  const truncateFrom = lacksSnapshot ? undefined : raft.truncateFrom;
+  const compactTo = lacksSnapshot ? undefined : raft.compactTo;
+  const hardStateDue = raft.hardStateWritten < raft.hardStateVersion || raft.cannotWrite;
   if (!hardStateDue && truncateFrom === undefined && compactTo === undefined && raft.written === log.last) return undefined;
   const entries =
-    raft.written === log.last ? [] : log.slice(raft.written, log.last, Number.POSITIVE_INFINITY, raft.limits.writeBytesMax);
+    raft.written === log.last || lacksSnapshot
+      ? []
+      : log.slice(raft.written, log.last, Number.POSITIVE_INFINITY, raft.limits.writeBytesMax);
   raft.written += entries.length;
   raft.hardStateWritten = raft.hardStateVersion;
-  raft.truncateFrom = undefined;
-  raft.compactTo = undefined;
+  if (!lacksSnapshot) {
+    raft.truncateFrom = undefined;
+    raft.compactTo = undefined;
+  }
   raft.ticketLast++;
-  raft.inFlight = { ticket: raft.ticketLast, progressAt: now, hardStateVersion: raft.hardStateVersion, through: raft.written };
+  raft.inFlight = {
+    ticket: raft.ticketLast,
+    progressAt: now,
+    hardStateVersion: raft.hardStateVersion,
+    through: lacksSnapshot ? 0 : raft.written,
+    isTermOnly: lacksSnapshot,
+    after,
+    truncateFrom,
+    compactTo,
+  };
   const write: RaftWrite = {
     ...(hardStateDue ? { hardState: { term: raft.term, votedFor: raft.votedFor } } : undefined),
     ...(truncateFrom === undefined ? undefined : { truncateFrom }),
@@ -62,6 +87,8 @@ export function onWritten(raft: RaftState, ticket: WriteTicket): void {
   assert(done !== undefined && done.ticket === ticket, "the confirmed write is the one in flight");
   let waitAnew = raft.diskStalled;
   raft.inFlight = undefined;
+  // A write that only carried the term does not show that the log fits.
+  if (raft.cannotWrite && !raft.lacksSnapshot && !done.isTermOnly) raft.cannotWrite = false;
   raft.log.durableTo(done.through);
   if (done.hardStateVersion > raft.hardStateDurable) {
     raft.hardStateDurable = done.hardStateVersion;
@@ -74,6 +101,51 @@ export function onWritten(raft: RaftState, ticket: WriteTicket): void {
   if (waitAnew) waitForElection(raft);
   acknowledgeOwed(raft);
   advanceCommit(raft);
+}
+
+/**
+ * Called when a write has failed. The next write repeats it, and first removes whatever the store
+ * may have kept of its entries.
+ */
+export function onWriteFailed(raft: RaftState, ticket: WriteTicket): void {
+  const failed = raft.inFlight;
+  assert(failed !== undefined && failed.ticket === ticket, "the failed write is the one in flight");
+  raft.inFlight = undefined;
+  raft.hardStateWritten = raft.hardStateDurable;
+  raft.written = Math.min(raft.written, failed.after);
+  raft.truncateFrom = Math.min(raft.written + 1, raft.truncateFrom ?? Infinity, failed.truncateFrom ?? Infinity);
+  raft.compactTo ??= failed.compactTo;
+  skipPurged(raft);
+  stopParticipating(raft);
+}
+
+/** If entries were purged that the store lacks, it must begin again after them. */
+export function skipPurged(raft: RaftState): void {
+  const { purged } = raft.log;
+  if (raft.written >= purged) return;
+  raft.written = purged;
+  raft.truncateFrom = 1;
+  raft.compactTo = purged;
+}
+
+/** Called when a write has failed, or when the store could only be read at the start. */
+export function stopParticipating(raft: RaftState): void {
+  const { leadership, log } = raft;
+  nameSuccessor(raft);
+  raft.cannotWrite = true;
+  raft.acknowledgementOwed = false;
+  raft.held = [];
+  // No leader may be left to say what is committed.
+  const known = Math.min(raft.committedBefore, log.durable);
+  if (known > log.committed) log.commitTo(known);
+  log.waiveDurability();
+  if (raft.role === "follower") return;
+  raft.becomeFollower(raft.term, undefined, "write-failed");
+  if (leadership === undefined) return;
+  // The proposers get an error now. Unless another server has these entries, they should not take
+  // effect hours later, when there is room again.
+  const kept = Math.max(log.durable, log.committed, leadership.firstIndex - 1);
+  if (kept < log.last) truncate(raft, kept + 1);
 }
 
 /**

@@ -11,6 +11,9 @@
  *
  * A proposal costs one promise, one waiter and one log entry; a batch costs one step, one write and
  * one apply.
+ *
+ * A write that fails is tried again for as long as the driver runs. disk.ts says what the machine
+ * does meanwhile.
  */
 import { type Clock, runNext, runSoon, type Timer } from "../ports/clock.ts";
 import type { LogEntry, RaftStore, SnapshotMeta, SnapshotStore } from "../ports/storage.ts";
@@ -27,6 +30,7 @@ import {
   type RaftInput,
   type RaftMessage,
   type Role,
+  type SnapshotPoint,
   snapshotPoint,
   type StepDownReason,
 } from "./messages.ts";
@@ -34,9 +38,10 @@ import { RaftMetrics } from "./metrics.ts";
 import { RaftMachine, type RaftMachineOptions } from "./raft.ts";
 import type { StoredState, Recovered } from "./recovery.ts";
 import { Requests, waitMax } from "./requests.ts";
-import { beginCapture, type SnapshotContent, SnapshotTransfer } from "./snapshot-transfer.ts";
+import { beginCapture, type Sender, type SnapshotContent, SnapshotTransfer } from "./snapshot-transfer.ts";
 import { addressOf, type RaftStatus, statusOf } from "./status.ts";
 import type { Proposed } from "./waiters.ts";
+import { WriteFailures } from "./write-failures.ts";
 
 /**
  * The state machine is given at most so many entries at once. When it has worked for
@@ -85,9 +90,13 @@ export interface RaftDriverOptions {
   readonly onLeader: (event: LeaderEvent) => void;
   /** The current configuration changed. It need not be committed yet. */
   readonly onConfiguration?: (configuration: Configuration, index: LogIndex) => void;
+  /** Why the store could only be read at the start, as {@link loadRaft} returned it. */
+  readonly writeFailure?: string | undefined;
+  /** {@link RaftDriver.writeFailure} has begun or ended. */
+  readonly onWriteFailure?: () => void;
   /**
-   * The driver has stopped and must not be used any more, because a write or the state machine
-   * failed, or an invariant is broken.
+   * The driver has stopped and must not be used any more, because the log is corrupt, the state
+   * machine failed, or an invariant is broken.
    */
   readonly onFatal: (error: unknown) => void;
   /**
@@ -111,18 +120,24 @@ export async function loadRaft(
      */
     readonly recover?: (held: StoredState) => Promise<Recovered | undefined>;
   },
-): Promise<{ readonly machine: RaftMachine; readonly snapshot: SnapshotMeta | undefined }> {
+): Promise<{
+  readonly machine: RaftMachine;
+  readonly snapshot: SnapshotMeta | undefined;
+  readonly writeFailure: string | undefined;
+}> {
   const snapshot = await snapshots.latest();
-  const { hardState, entries, compacted = 0 } = await store.load();
+  const { hardState, entries, compacted = 0, committed = 0, writeFailure } = await store.load();
   const restored = {
     hardState,
     entries,
     compacted,
+    committed,
+    cannotWrite: writeFailure !== undefined,
     snapshot: snapshot === undefined ? undefined : snapshotPoint(snapshot),
     snapshotBytes: snapshot?.size ?? 0,
   };
   const recovered = await options.recover?.(restored);
-  return { machine: new RaftMachine({ ...options, restored, recovered }), snapshot };
+  return { machine: new RaftMachine({ ...options, restored, recovered }), snapshot, writeFailure };
 }
 
 export class RaftDriver {
@@ -132,6 +147,7 @@ export class RaftDriver {
   readonly #transfer: SnapshotTransfer;
   readonly #requests: Requests;
   readonly #metrics: RaftMetrics;
+  readonly #failures: WriteFailures;
 
   #running = false;
   #turnQueued = false;
@@ -154,6 +170,13 @@ export class RaftDriver {
     this.#clock = options.clock;
     this.#metrics = new RaftMetrics(options.metrics);
     this.#requests = new Requests(options.clock, (took) => this.#metrics.commitTime.observe(took));
+    this.#failures = new WriteFailures({
+      clock: options.clock,
+      logger: options.logger,
+      pauseMax: options.machine.timing.election,
+      onChange: () => options.onWriteFailure?.(),
+      onPauseEnd: () => this.#queueTurn(),
+    });
     this.#transfer = new SnapshotTransfer({
       machine: options.machine,
       clock: options.clock,
@@ -161,8 +184,11 @@ export class RaftDriver {
       logger: options.logger,
       send: options.send,
       feed: (input) => this.feed(input),
-      install: (meta, from, term) => this.#install(meta, from, term),
+      install: (meta, from, term) => this.#install(snapshotPoint(meta), () => options.snapshots.read(meta), { from, term }, meta),
+      installUnsaved: (point, content, sender) => this.#install(point, () => content, sender),
+      canWrite: () => this.writeFailure === undefined,
       renew: () => this.takeSnapshot(),
+      onUnsaved: (error) => this.#failures.failed(error.message),
     });
   }
 
@@ -170,6 +196,7 @@ export class RaftDriver {
   start(): void {
     this.#running = true;
     this.#metrics.onRole("follower", undefined, this.#clock.monotonic());
+    if (this.#options.writeFailure !== undefined) this.#failures.failed(this.#options.writeFailure);
     this.#wake();
   }
 
@@ -304,6 +331,14 @@ export class RaftDriver {
   }
 
   /**
+   * Why this server cannot write its log, or the snapshot that it needs to catch up. Undefined if
+   * it can.
+   */
+  get writeFailure(): string | undefined {
+    return this.#failures.reason;
+  }
+
+  /**
    * Hands leadership to `to` or, if undefined, to the voter with the longest log. `onLeader`
    * reports the outcome.
    */
@@ -322,6 +357,8 @@ export class RaftDriver {
   #takeDueSnapshot(): void {
     const { content } = this.#options;
     if (!this.#snapshotDue || content === undefined || content.midway?.() === true) return;
+    // It would take the room that the log is waiting for.
+    if (this.#machine.cannotWrite || !this.#machine.maySaveSnapshot) return;
     this.#snapshotDue = false;
     void this.takeSnapshot().catch(() => undefined); // has logged it
   }
@@ -355,7 +392,7 @@ export class RaftDriver {
       const messages = this.#machine.takeMessages();
       if (messages.length > 0) this.#send(messages);
       for (const event of this.#machine.takeEvents()) this.#onEvent(event);
-      if (this.#writing === undefined) this.#write();
+      if (this.#writing === undefined && !this.#failures.isPaused) this.#write();
       this.#apply();
       this.#arm();
     } catch (error) {
@@ -375,7 +412,7 @@ export class RaftDriver {
     switch (event.kind) {
       case "role":
         this.#metrics.onRole(event.role, event.leader, this.#clock.monotonic());
-        if (event.role !== "leader") this.#requests.leadershipLost();
+        if (event.role !== "leader") this.#requests.leadershipLost(this.writeFailure);
         this.#options.onLeader({
           role: event.role,
           isLeader: event.role === "leader",
@@ -432,15 +469,36 @@ export class RaftDriver {
       () => {
         this.#writing = undefined;
         this.#metrics.onWritten(write.entries.length, this.#clock.monotonic() - begun, this.#machine.role);
+        const isProgress = this.#machine.cannotWrite || write.entries.length > 0;
         this.feed({ kind: "written", ticket });
+        if (this.#machine.lacksSnapshot) this.#writing = this.#saveLacking();
+        else if (isProgress) this.#onProgress();
       },
       (error: unknown) => {
         this.#writing = undefined;
-        // After a failed write nobody knows what the disk holds. Only a restart, which reads it,
-        // may continue.
-        this.#fail(error);
+        if (!(error instanceof AgentError) || error.code !== "storage-failed") return this.#fail(error);
+        this.feed({ kind: "writeFailed", ticket });
+        this.#failures.failed(error.message);
+        this.#failures.pause();
       },
     );
+  }
+
+  /** Saves the snapshot without which the log cannot go on. The disk lane waits meanwhile. */
+  async #saveLacking(): Promise<void> {
+    try {
+      await this.takeSnapshot();
+    } catch (error) {
+      if (error instanceof AgentError && error.code === "storage-failed") this.#failures.failed(error.message);
+      this.#failures.pause();
+    }
+    this.#writing = undefined;
+    this.#queueTurn();
+  }
+
+  /** Called when the disk has taken entries or a leader's snapshot. */
+  #onProgress(): void {
+    if (!this.#machine.cannotWrite) this.#failures.recovered();
   }
 
   /** The state-machine lane. */
@@ -460,6 +518,7 @@ export class RaftDriver {
       this.#requests.release(last.index);
       begun = now;
     }
+    this.#options.store.noteCommitted?.(Math.min(this.#machine.appliedIndex, this.#machine.durableIndex));
     this.#takeDueSnapshot();
     for (const event of this.#machine.takeEvents()) this.#onEvent(event);
     // If more entries wait, let everything else that is ready run first.
@@ -481,10 +540,18 @@ export class RaftDriver {
     const { content, logger, snapshots } = this.#options;
     if (content === undefined)
       throw new AgentError("not-supported", { message: "Cannot take a snapshot: the state machine offers no content" });
-    if (!this.#running || this.#replacing || this.#machine.appliedIndex === 0 || content.midway?.() === true)
+    if (
+      !this.#running ||
+      this.#replacing ||
+      this.#machine.appliedIndex === 0 ||
+      !this.#machine.maySaveSnapshot ||
+      content.midway?.() === true
+    )
       throw new AgentError("closed", { message: "Cannot take a snapshot: the state machine is not at rest" });
+    // A server that cannot write has said so once, and does not log each of its attempts.
+    const isRetry = this.#machine.lacksSnapshot;
     try {
-      logger.log("info", "starting snapshot up to", { index: this.#machine.appliedIndex });
+      logger.log(isRetry ? "debug" : "info", "starting snapshot up to", { index: this.#machine.appliedIndex });
       const started = this.#clock.monotonic();
       const captured = beginCapture(content);
       const capturedAt = this.#clock.monotonic();
@@ -495,6 +562,7 @@ export class RaftDriver {
       this.feed({ kind: "snapshotTaken", index: meta.index, size: meta.size });
       return meta;
     } catch (error) {
+      if (isRetry) throw error;
       logger.log("error", "failed to take snapshot", { error: messageOf(error) });
       if (this.#running) this.#snapshotAgain = this.#clock.after(snapshotRetry, () => this.feed({ kind: "snapshotFailed" }));
       throw error;
@@ -502,27 +570,33 @@ export class RaftDriver {
   }
 
   /**
-   * Replaces the state machine by a leader's snapshot that was saved here. False when it is no
-   * longer needed.
+   * Replaces the state machine by a leader's snapshot. `saved` is undefined if that is not on the
+   * disk. False when the snapshot is no longer needed, or another one is being installed.
    */
-  async #install(meta: SnapshotMeta, from: NodeId, term: Term): Promise<boolean> {
-    const { content, snapshots } = this.#options;
-    if (!this.#running || content === undefined || this.#replacing || meta.index <= this.#machine.appliedIndex) return false;
+  async #install(point: SnapshotPoint, read: () => AsyncIterable<Bytes>, sender: Sender, saved?: SnapshotMeta): Promise<boolean> {
+    const { content } = this.#options;
+    if (!this.#running || content === undefined || this.#replacing || point.index <= this.#machine.appliedIndex) return false;
     this.#replacing = true;
     const started = this.#clock.monotonic();
     try {
-      await content.restore(snapshots.read(meta));
+      await content.restore(read());
     } catch (error) {
-      // The state may be half replaced. No entry may be applied to it.
-      this.#fail(error);
+      // A transfer that was given up has changed nothing. After any other error, the state may be
+      // half replaced, and no entry may be applied to it.
+      if (!(error instanceof AgentError) || error.code !== "cancelled") this.#fail(error);
       throw error;
+    } finally {
+      this.#replacing = false;
+      this.#queueTurn();
     }
-    this.#replacing = false;
     const took = this.#clock.monotonic() - started;
     this.#metrics.fsmRestore.observe(took);
     this.#metrics.installSnapshot.observe(took);
-    this.#options.logger.log("info", "Installed remote snapshot", { index: meta.index });
-    this.feed({ kind: "snapshotInstalled", from, term, point: snapshotPoint(meta), size: meta.size });
+    this.#options.logger.log("info", "Installed remote snapshot", { index: point.index });
+    const { from, term } = sender;
+    this.feed({ kind: "snapshotInstalled", from, term, point, ...(saved ? { size: saved.size } : { isUnsaved: true }) });
+    if (saved === undefined) this.#failures.failed(this.writeFailure ?? "Cannot save the leader's snapshot");
+    else this.#onProgress();
     this.#requests.release(this.#machine.appliedIndex);
     return true;
   }
@@ -576,6 +650,7 @@ export class RaftDriver {
     this.#timer = undefined;
     this.#snapshotAgain?.cancel();
     this.#applyAgain?.cancel();
+    this.#failures.stop();
     void this.#transfer.stop(); // `stop` waits for it
     this.#requests.rejectAll(code, message);
   }

@@ -5,15 +5,15 @@
  *   ───────┤├────────────┤├─────────┤├───────────┤├──────────────────────┤
  *           blocks        entries[0] …                        entries.at(-1)
  *
- *   purged ≤ snapshot ≤ applied ≤ committed ≤ last      applied ≤ max(durable, snapshot)      packed ≤ applied
+ *   purged ≤ snapshot ≤ applied ≤ committed ≤ last      packed ≤ applied
  *
  * Either of `committed` and `durable` can be ahead: a follower may learn that others have committed
  * an entry that its own disk is still writing. It applies only entries that are durable here, too,
- * so that its state never goes back in a restart. A leader's snapshot is installed before the store
- * has recorded that the log now begins after it; until then, `durable` is below `snapshot`. Entries
- * are read from memory only, and a follower that needs purged entries gets a snapshot. Entries well
- * behind the state machine are therefore packed (entry-block.ts): one of 200 bytes then takes 204,
- * and costs the garbage collector nothing.
+ * so that its state never goes back in a restart, unless it cannot write at all (disk.ts). A
+ * leader's snapshot is installed before the store has recorded that the log now begins after it;
+ * until then, `durable` is below `snapshot`. Entries are read from memory only, and a follower that
+ * needs purged entries gets a snapshot. Entries well behind the state machine are therefore packed
+ * (entry-block.ts): one of 200 bytes then takes 204, and costs the garbage collector nothing.
  */
 import type { LogEntry } from "../ports/storage.ts";
 import { AgentError, assert } from "../types/errors.ts";
@@ -43,6 +43,8 @@ export class RaftLog {
   /** The newest snapshot covers everything up to here. */
   #snapshot: LogIndex = 0;
   #snapshotTerm: Term = 0;
+  /** Committed entries up to here may be applied although they are not durable. */
+  #waived: LogIndex = 0;
 
   /**
    * Rebuilds the log from what a store held. Entries that the snapshot covers are kept, for
@@ -201,7 +203,12 @@ export class RaftLog {
 
   /** The highest index that the state machine may apply now. */
   get applicable(): LogIndex {
-    return Math.min(this.#committed, Math.max(this.#durable, this.#snapshot));
+    return Math.min(this.#committed, Math.max(this.#durable, this.#snapshot, this.#waived));
+  }
+
+  /** Lets the state machine have all that is committed now, without waiting for the disk. */
+  waiveDurability(): void {
+    this.#waived = this.#committed;
   }
 
   commitTo(index: LogIndex): void {
@@ -276,7 +283,7 @@ export class RaftLog {
     assert(this.#applied <= this.#committed, "applied ≤ committed");
     assert(this.#committed <= this.last, "committed ≤ last");
     assert(this.#durable <= this.last, "durable ≤ last");
-    assert(this.#applied <= Math.max(this.#durable, this.#snapshot), "applied ≤ durable, or covered by a snapshot");
+    assert(this.#applied <= Math.max(this.#durable, this.#snapshot, this.#waived), "applied ≤ durable, or covered by a snapshot");
     assert(this.#purged <= this.#packed && (this.#blocks.length === 0 || this.#packed <= this.#applied), "packed ≤ applied");
     const block = this.#blocks[0];
     assert(block === undefined || (block.first <= this.#purged + 1 && block.last > this.#purged), "the first block is retained");

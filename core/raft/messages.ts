@@ -109,6 +109,8 @@ export interface AppendReply extends Envelope {
    */
   readonly hintIndex: LogIndex;
   readonly hintTerm: Term;
+  /** The sender cannot write, and has accepted the entries only in memory; see disk.ts. */
+  readonly cannotWrite?: true;
 }
 /**
  * Sent to all servers at once. `round` numbers the heartbeats of a term, so that an answer proves
@@ -122,6 +124,8 @@ export interface Heartbeat extends Envelope {
 export interface HeartbeatReply extends Envelope {
   readonly kind: "heartbeatReply";
   readonly round: number;
+  /** The sender cannot write, and does not count for a majority; see disk.ts. */
+  readonly cannotWrite?: true;
 }
 /** Tells a server to campaign now, because the leader transfers leadership to it. */
 interface TimeoutNow extends Envelope {
@@ -204,6 +208,11 @@ export type RaftInput =
   | { readonly kind: "writing"; readonly ticket: WriteTicket }
   /** The write that `takeWrite` returned with this ticket is durable. */
   | { readonly kind: "written"; readonly ticket: WriteTicket }
+  /**
+   * The write with this ticket has failed, and the store holds all of it or nothing. The next
+   * `takeWrite` tries again; the driver chooses when.
+   */
+  | { readonly kind: "writeFailed"; readonly ticket: WriteTicket }
   /** The state machine has applied everything up to `index`. */
   | { readonly kind: "applied"; readonly index: LogIndex }
   /** Hands leadership to this voter or, if undefined, to the voter with the longest log. */
@@ -245,6 +254,8 @@ export type RaftInput =
       readonly term: Term;
       readonly point: SnapshotPoint;
       readonly size?: number;
+      /** The disk has no room for the snapshot, so only the state machine has it. */
+      readonly isUnsaved?: boolean;
     };
 
 export type Role = "follower" | "preCandidate" | "candidate" | "leader";
@@ -262,7 +273,7 @@ export type DropReason =
   /** The change would leave no voter, or names an unknown server. */
   | "change-refused";
 
-export type StepDownReason = "higher-term" | "no-majority" | "disk-hangs" | "no-voter";
+export type StepDownReason = "higher-term" | "no-majority" | "disk-hangs" | "write-failed" | "no-voter";
 
 export type RaftEvent =
   /** The role, the term or the leader changed. */

@@ -18,6 +18,8 @@ import type { LogIndex, Millis } from "../types/ids.ts";
 export class Progress {
   /** Entries up to here are known to be durable on the follower. 0 ≤ match < next */
   match: LogIndex = 0;
+  /** The index of the last accepting reply. Above `match` only if the follower cannot write. */
+  received: LogIndex = 0;
   /** The next entry to send. */
   next: LogIndex;
   state: "probe" | "replicate" | "snapshot" = "probe";
@@ -43,6 +45,10 @@ export class Progress {
     this.lastContact = now;
   }
 
+  /** The last entry that the follower is known to hold, on its disk or in its memory. */
+  get held(): LogIndex {
+    return Math.max(this.match, this.received);
+  }
   get inflightMessages(): number {
     return this.#lastIndexes.length;
   }
@@ -64,6 +70,14 @@ export class Progress {
 
   /** Notes that everything up to `index` is durable on the follower. True when that is news. */
   acknowledged(index: LogIndex): boolean {
+    this.arrived(index);
+    if (index <= this.match) return false;
+    this.match = index;
+    return true;
+  }
+
+  /** Notes that everything up to `index` is no longer in flight. */
+  arrived(index: LogIndex): void {
     let done = 0;
     while (done < this.#lastIndexes.length && (this.#lastIndexes[done] as LogIndex) <= index) {
       this.#bytesInFlight -= this.#bytes[done] as number;
@@ -74,9 +88,7 @@ export class Progress {
       this.#bytes.splice(0, done);
     }
     if (this.next <= index) this.next = index + 1;
-    if (index <= this.match) return false;
-    this.match = index;
-    return true;
+    this.received = index;
   }
 
   /**
@@ -86,6 +98,7 @@ export class Progress {
    */
   forget(): void {
     this.match = 0;
+    this.received = 0;
     if (this.state !== "snapshot") this.becomeProbe(this.next);
   }
 
@@ -95,7 +108,7 @@ export class Progress {
   }
   becomeReplicate(): void {
     this.#become("replicate");
-    this.next = this.match + 1;
+    this.next = this.held + 1;
   }
   /** The follower is being sent a snapshot up to `index`, or a later one. */
   becomeSnapshot(index: LogIndex): void {

@@ -20,6 +20,8 @@
  *    it
  *  - A leader steps down when its disk finishes no part of a write for an election timeout, unless it
  *    is the only voter. Otherwise its heartbeats would let a leader with a dead disk stay leader.
+ *  - After a failed write, a server promises nothing until it can write again. Meanwhile it applies
+ *    committed entries that it has only in memory (disk.ts).
  *
  * Beyond the paper, all from Ongaro's dissertation: pre-vote (9.6), leases (6.4.1), membership
  * changes of one server at a time (4.1), leadership transfer (3.10), and writing to the leader's
@@ -30,7 +32,7 @@ import type { Random } from "../ports/random.ts";
 import type { HardState, LogEntry } from "../ports/storage.ts";
 import { AgentError, assert, unreachable } from "../types/errors.ts";
 import type { EpochMillis, LogIndex, Millis, NodeId, Term } from "../types/ids.ts";
-import { onWriting, onWritten, type TakenWrite, takeWrite } from "./disk.ts";
+import { onWriteFailed, onWriting, onWritten, stopParticipating, type TakenWrite, takeWrite } from "./disk.ts";
 import { electionDue, leaderGone, mayVote, onPreVote, onPreVoteReply, onTimeoutNow, onVote, onVoteReply } from "./election.ts";
 import { RaftLog } from "./log.ts";
 import { encodeConfiguration } from "./membership.ts";
@@ -80,6 +82,10 @@ export interface RaftRestored {
   readonly snapshot: SnapshotPoint | undefined;
   /** The store has removed entries up to this index, because a snapshot covers them; 0 for none. */
   readonly compacted?: LogIndex;
+  /** The entries up to this index are known to be committed; 0 for none. */
+  readonly committed?: LogIndex;
+  /** True if the store could only be read. */
+  readonly cannotWrite?: boolean;
   /** Size of the snapshot's file in bytes, if known. */
   readonly snapshotBytes?: number;
 }
@@ -143,6 +149,9 @@ export class RaftMachine implements Machine<RaftInput> {
     const untouched = restored.entries.length === 0 && snapshot === undefined;
     if (options.bootstrap !== undefined && untouched) this.#bootstrap(options.bootstrap);
     this.#raft.drawElectionDeadline(timing.heartbeat);
+    // The survivors of a lost cluster may agree on a log without some committed entries.
+    if (options.recovered === undefined) this.#raft.committedBefore = restored.committed ?? 0;
+    if (restored.cannotWrite === true) stopParticipating(this.#raft);
   }
 
   step(now: Millis, input: RaftInput): void {
@@ -173,6 +182,9 @@ export class RaftMachine implements Machine<RaftInput> {
         break;
       case "written":
         onWritten(raft, input.ticket);
+        break;
+      case "writeFailed":
+        onWriteFailed(raft, input.ticket);
         break;
       case "applied":
         onApplied(raft, input.index);
@@ -321,6 +333,25 @@ export class RaftMachine implements Machine<RaftInput> {
   get isSoleVoter(): boolean {
     return this.#raft.isSoleVoter;
   }
+  /** True from a failed write until the store can continue the log again. */
+  get cannotWrite(): boolean {
+    return this.#raft.cannotWrite;
+  }
+  /** True if the server can write again only after it has saved a snapshot. */
+  get lacksSnapshot(): boolean {
+    return this.#raft.lacksSnapshot;
+  }
+  /**
+   * False while the term of the applied entries may not be durable. A start refuses a snapshot of a
+   * term that the log does not know.
+   */
+  get maySaveSnapshot(): boolean {
+    const { log, hardStateDurable, hardStateVersion } = this.#raft;
+    return log.applied <= log.durable || hardStateDurable === hardStateVersion;
+  }
+  get timing(): RaftTiming {
+    return this.#raft.timing;
+  }
   get limits(): RaftLimits {
     return this.#raft.limits;
   }
@@ -425,6 +456,8 @@ export class RaftMachine implements Machine<RaftInput> {
   #onMessage(message: RaftMessage): void {
     const raft = this.#raft;
     if (message.to !== raft.id || message.from === raft.id || message.term > termMax) return;
+    const leads = message.kind === "append" || message.kind === "heartbeat" || message.kind === "snapshotChunk";
+    if (raft.cannotWrite && !leads) return;
     switch (message.kind) {
       case "preVote":
         onPreVote(raft, message);
@@ -440,14 +473,14 @@ export class RaftMachine implements Machine<RaftInput> {
       this.#answerStale(message);
       return;
     }
-    const leads = message.kind === "append" || message.kind === "heartbeat" || message.kind === "snapshotChunk";
     if (leads) {
       if (!this.#follow(message.term, message.from)) return;
     } else if (message.term > raft.term) {
       raft.becomeFollower(message.term, undefined);
     }
     const progress = raft.leadership?.progress.get(message.from);
-    if (progress !== undefined) progress.lastContact = raft.now;
+    // A leader whose majority cannot write steps down, as if that majority were silent.
+    if (progress !== undefined && !("cannotWrite" in message)) progress.lastContact = raft.now;
     switch (message.kind) {
       case "vote":
         onVote(raft, message);
@@ -516,7 +549,7 @@ export class RaftMachine implements Machine<RaftInput> {
   #unreachable(peer: NodeId): void {
     const progress = this.#raft.leadership?.progress.get(peer);
     if (progress === undefined || progress.state !== "replicate") return;
-    progress.becomeProbe(progress.match + 1);
+    progress.becomeProbe(progress.held + 1);
   }
 }
 

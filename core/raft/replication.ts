@@ -122,7 +122,7 @@ function replicateTo(raft: RaftState, to: NodeId, progress: Progress): boolean {
   if (progress.state === "snapshot" || progress.waiting) return false;
   if (windowFull(raft, progress)) return false;
   const more = progress.next <= log.last;
-  const settled = progress.state !== "probe" || progress.match === progress.next - 1;
+  const settled = progress.state !== "probe" || progress.held === progress.next - 1;
   if (!more && settled && progress.commitSent >= log.committed) return false;
   if (log.termAt(progress.next - 1) === undefined) {
     requestSnapshot(raft, to, progress);
@@ -200,8 +200,8 @@ export function onAppend(raft: RaftState, message: Append): void {
   if (message.isCommitOnly !== true) acknowledge(raft);
 }
 
-/** Removes entries of an earlier leader that the current one does not have. */
-function truncate(raft: RaftState, from: LogIndex): void {
+/** Removes entries that are not committed, such as those that a new leader does not have. */
+export function truncate(raft: RaftState, from: LogIndex): void {
   raft.log.truncate(from);
   if (raft.membership.truncated(from)) configurationChanged(raft);
   if (raft.written >= from) {
@@ -218,7 +218,7 @@ function truncate(raft: RaftState, from: LogIndex): void {
  * {@link acknowledgeOwed} tells it later.
  */
 export function acknowledge(raft: RaftState): void {
-  if (raft.matched > raft.log.durable) raft.acknowledgementOwed = true;
+  if (raft.matched > raft.log.durable && !raft.cannotWrite) raft.acknowledgementOwed = true;
   else sendAcknowledgement(raft);
 }
 
@@ -234,7 +234,7 @@ export function acknowledgeOwed(raft: RaftState): void {
 
 function sendAcknowledgement(raft: RaftState): void {
   assert(raft.leader !== undefined, "only a follower of somebody acknowledges");
-  const index = Math.min(raft.matched, raft.log.durable);
+  const index = raft.cannotWrite ? raft.matched : Math.min(raft.matched, raft.log.durable);
   raft.acknowledgementOwed = index < raft.matched;
   raft.send({
     kind: "appendReply",
@@ -259,6 +259,7 @@ function commitTo(raft: RaftState, index: LogIndex): void {
     leadership.uncommittedBytes -= log.bytesBetween(counted, target, Number.POSITIVE_INFINITY);
   }
   log.commitTo(target);
+  if (raft.cannotWrite) log.waiveDurability();
 }
 
 /** The leader's side. The caller has checked the term. */
@@ -270,9 +271,10 @@ export function onAppendReply(raft: RaftState, reply: AppendReply): void {
     return;
   }
   if (reply.index > raft.log.last) return; // no correct follower acknowledges more than there is
-  const news = progress.acknowledged(reply.index);
+  if (reply.cannotWrite) progress.arrived(reply.index);
+  const news = reply.cannotWrite === undefined && progress.acknowledged(reply.index);
   progress.waiting = false;
-  if (progress.state === "probe" || (progress.state === "snapshot" && progress.match >= raft.log.purged && progress.match > 0))
+  if (progress.state === "probe" || (progress.state === "snapshot" && progress.held >= raft.log.purged && progress.held > 0))
     progress.becomeReplicate();
   if (!news) return;
   advanceCommit(raft);
@@ -287,6 +289,7 @@ function onRefused(raft: RaftState, progress: Progress, reply: AppendReply): voi
       ? reply.index <= progress.match
       : progress.state === "snapshot" || reply.index !== progress.next - 1;
   if (stale) return;
+  progress.received = 0;
   if (reply.index <= progress.match) progress.forget(); // the follower has lost entries that it had acknowledged
   const hint = raft.log.agreementHint(Math.min(reply.hintIndex, reply.index), reply.hintTerm);
   progress.becomeProbe(Math.min(hint.index + 1, Math.max(reply.index, 1)));
@@ -326,7 +329,7 @@ export function onHeartbeat(raft: RaftState, message: Heartbeat): void {
 export function onHeartbeatReply(raft: RaftState, reply: HeartbeatReply): void {
   const progress = raft.leadership?.progress.get(reply.from);
   if (progress === undefined) return;
-  roundAnswered(raft, progress, reply.round);
+  if (reply.cannotWrite === undefined) roundAnswered(raft, progress, reply.round);
   // The probe was sent before this round. As it is still unanswered, it or its answer was lost.
   if (reply.round > progress.waitingSince) progress.waiting = false;
   if (progress.state === "replicate" && progress.match < raft.log.last && mustWait(raft, progress))

@@ -173,8 +173,8 @@ export class Requests {
    * Rejects the proposals that are in the log. This server can no longer tell whether they will be
    * committed.
    */
-  leadershipLost(): void {
-    this.#proposed.rejectAll("leadership-lost", leadershipLost);
+  leadershipLost(reason?: string): void {
+    this.#proposed.rejectAll("leadership-lost", reason === undefined ? leadershipLost : `${leadershipLost}: ${reason}`);
   }
 
   /** Resolves the proposals whose entries were applied by `now`, with these results. */

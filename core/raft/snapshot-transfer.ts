@@ -14,6 +14,8 @@
  * the transfer continues there. A snapshot from another leader is a different file, whose bytes may
  * differ even if the state is equal, so the follower discards what it has. It keeps one unfinished
  * snapshot, for five minutes. A snapshot that is never finished leaves no trace in the store.
+ *
+ * A follower that cannot write passes the chunks to its state machine instead of its store.
  */
 import { crc32 } from "../codec/checksums.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
@@ -23,7 +25,14 @@ import { type Bytes, utf8 } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../types/ids.ts";
 import { decodeConfiguration } from "./membership.ts";
-import { type RaftInput, type RaftMessage, type SnapshotChunk, type SnapshotChunkReply, snapshotPoint } from "./messages.ts";
+import {
+  type RaftInput,
+  type RaftMessage,
+  type SnapshotChunk,
+  type SnapshotChunkReply,
+  type SnapshotPoint,
+  snapshotPoint,
+} from "./messages.ts";
 import type { RaftMachine } from "./raft.ts";
 
 /** The maximum number of bytes in one chunk. */
@@ -43,6 +52,8 @@ const againAfterMax: Millis = 30_000;
  * failed in several attempts.
  */
 const idleMax: Millis = 300_000;
+/** The same for a transfer into the state machine, which applies no entries meanwhile. */
+const unsavedIdleMax: Millis = 3 * replyTimeout;
 
 /** The part of the state machine that snapshots need. */
 export interface SnapshotContent {
@@ -59,6 +70,12 @@ export interface SnapshotContent {
   midway?(): boolean;
 }
 
+/** The leader that offers a snapshot, and the term in which it last did. */
+export interface Sender {
+  readonly from: NodeId;
+  readonly term: Term;
+}
+
 export interface SnapshotTransferOptions {
   readonly machine: RaftMachine;
   readonly clock: Clock;
@@ -70,8 +87,14 @@ export interface SnapshotTransferOptions {
    * Replaces the state machine by this snapshot. False when the state machine is already further.
    */
   readonly install: (meta: SnapshotMeta, from: NodeId, term: Term) => Promise<boolean>;
+  /** Like `install`, for a snapshot that is not saved here. */
+  readonly installUnsaved: (point: SnapshotPoint, content: AsyncIterable<Bytes>, incoming: Sender) => Promise<boolean>;
+  /** False while it is no use to save a snapshot. */
+  readonly canWrite: () => boolean;
   /** Saves a new snapshot, because the newest one was found corrupt. */
   readonly renew: () => Promise<unknown>;
+  /** Called when a leader's snapshot could not be written to the disk. */
+  readonly onUnsaved: (error: AgentError) => void;
 }
 
 export class SnapshotTransfer {
@@ -257,14 +280,14 @@ export class SnapshotTransfer {
       return;
     }
     incoming.idle?.cancel();
-    incoming.idle = this.#options.clock.after(idleMax, () => this.#giveUp(incoming));
+    incoming.idle = this.#options.clock.after(incoming.isUnsaved ? unsavedIdleMax : idleMax, () => this.#giveUp(incoming));
     incoming.take(chunk.data, chunk.last, () => {
       if (this.#incoming === incoming && !chunk.last) this.#reply(incoming, incoming.offset, "more");
     });
   }
 
   #begin(chunk: SnapshotChunk): Incoming {
-    const incoming = new Incoming(chunk);
+    const incoming = new Incoming(chunk, !this.#options.canWrite());
     this.#incoming = incoming;
     const storing = this.#store(incoming, chunk).finally(() => this.#storing.delete(storing)); // never rejects: #store reports its errors itself
     this.#storing.add(storing);
@@ -272,8 +295,13 @@ export class SnapshotTransfer {
   }
 
   async #store(incoming: Incoming, chunk: SnapshotChunk): Promise<void> {
-    const { install, logger, snapshots } = this.#options;
+    const { install, installUnsaved, logger, snapshots } = this.#options;
     try {
+      if (incoming.isUnsaved) {
+        const isInstalled = await installUnsaved(chunk.point, incoming.content(), incoming);
+        this.#reply(incoming, incoming.offset, isInstalled ? "installed" : "refused");
+        return;
+      }
       const meta = await snapshots.save(chunk.point, incoming.content());
       incoming.idle?.cancel();
       if (this.#incoming !== incoming) return;
@@ -282,7 +310,8 @@ export class SnapshotTransfer {
       this.#reply(incoming, incoming.offset, "installed");
     } catch (error) {
       if (this.#incoming !== incoming) return; // given up on purpose
-      logger.log("warn", "failed to install snapshot", { from: incoming.from, error: messageOf(error) });
+      if (!incoming.installing && error instanceof AgentError && error.code === "storage-failed") this.#options.onUnsaved(error);
+      else logger.log("warn", "failed to install snapshot", { from: incoming.from, error: messageOf(error) });
       this.#reply(incoming, 0, "refused");
     } finally {
       incoming.idle?.cancel();
@@ -349,6 +378,7 @@ class Incoming {
   readonly from: NodeId;
   readonly attempt: number;
   readonly index: LogIndex;
+  readonly isUnsaved: boolean;
   /** The term in which the snapshot was last offered. */
   term: Term;
   /** Bytes received. */
@@ -361,7 +391,8 @@ class Incoming {
   #wake: (() => void) | undefined;
   #abandoned = false;
 
-  constructor({ from, term, attempt, point }: SnapshotChunk) {
+  constructor({ from, term, attempt, point }: SnapshotChunk, isUnsaved: boolean) {
+    this.isUnsaved = isUnsaved;
     this.from = from;
     this.term = term;
     this.attempt = attempt;

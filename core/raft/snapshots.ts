@@ -15,6 +15,7 @@
  */
 import { assert } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
+import { skipPurged, stopParticipating } from "./disk.ts";
 import { decodeConfiguration } from "./membership.ts";
 import type { RaftInput } from "./messages.ts";
 import type { Progress } from "./progress.ts";
@@ -23,6 +24,8 @@ import type { RaftState } from "./state.ts";
 
 /** The share of the limit in bytes by which the jitter can bring a snapshot forward. */
 const bytesJitterMax = 1 / 4;
+/** A server that cannot write keeps this many times `snapshotThreshold` of applied entries. */
+const unwrittenThresholdsMax = 4;
 
 export function onApplied(raft: RaftState, index: LogIndex): void {
   const { log, limits } = raft;
@@ -31,11 +34,32 @@ export function onApplied(raft: RaftState, index: LogIndex): void {
   raft.appliedAt = raft.now;
   const many = log.applied - log.snapshot >= limits.snapshotThreshold;
   if (!many) raft.belowThresholdAt = raft.now;
+  if (raft.cannotWrite) {
+    dropApplied(raft);
+    return;
+  }
   if (raft.snapshotRequested) return;
   const jitter = jitterOf(raft);
   const dueAt = Math.max(raft.snapshotAt + limits.snapshotInterval, raft.belowThresholdAt) + jitter * limits.snapshotInterval;
   const bytesMax = Math.min(limits.snapshotBytesThreshold, Math.max(limits.snapshotBytesMin, raft.snapshotBytes));
   if ((many && raft.now >= dueAt) || raft.appliedBytes >= bytesMax * (1 - jitter * bytesJitterMax)) requestSnapshot(raft);
+}
+
+/**
+ * Bounds the log of a server that cannot write: drops the applied entries as if a snapshot covered
+ * them. That snapshot must be saved before the store can continue the log.
+ */
+function dropApplied(raft: RaftState): void {
+  const { log, limits } = raft;
+  const many = log.applied - log.snapshot >= unwrittenThresholdsMax * limits.snapshotThreshold;
+  if (!many && raft.appliedBytes < limits.snapshotBytesThreshold) return;
+  raft.lacksSnapshot = true;
+  raft.appliedBytes = 0;
+  log.snapshotTo(log.applied);
+  log.purge(log.applied);
+  raft.membership.compacted(log.purged);
+  raft.compactTo = log.purged;
+  skipPurged(raft);
 }
 
 function jitterOf(raft: RaftState): number {
@@ -49,7 +73,7 @@ function jitterOf(raft: RaftState): number {
 export function quietSnapshotAt(raft: RaftState): Millis {
   const { log, limits, snapshotRequested, appliedAt, appliedBytes, snapshotBytes } = raft;
   const worthIt = 4 * (log.applied - log.snapshot) >= limits.snapshotThreshold && 4 * appliedBytes >= snapshotBytes;
-  if (!worthIt || snapshotRequested) return Number.POSITIVE_INFINITY;
+  if (!worthIt || snapshotRequested || raft.cannotWrite) return Number.POSITIVE_INFINITY;
   return appliedAt + limits.snapshotQuiet + jitterOf(raft) * limits.snapshotInterval;
 }
 
@@ -68,6 +92,7 @@ export function onSnapshotTaken(raft: RaftState, index: LogIndex, size: number):
   raft.snapshotRequested = false;
   raft.snapshotAt = raft.now;
   raft.drawSnapshotJitter();
+  if (index >= log.snapshot) raft.lacksSnapshot = false;
   if (index <= log.snapshot) return; // a newer snapshot from a leader was installed meanwhile
   log.snapshotTo(index);
   raft.appliedBytes = log.bytesBetween(index, log.applied, Number.POSITIVE_INFINITY);
@@ -107,7 +132,7 @@ function neededBy({ now, timing, log, limits, snapshotBytes }: RaftState, progre
   return log.bytesBetween(from, log.snapshot, bytesMax) < bytesMax ? from : log.snapshot;
 }
 
-/** A leader's snapshot is durable here, and the state machine was replaced by it. */
+/** The state machine was replaced by a leader's snapshot, which is durable unless `isUnsaved`. */
 export function onSnapshotInstalled(raft: RaftState, input: Extract<RaftInput, { kind: "snapshotInstalled" }>): void {
   const { log } = raft;
   const { point, size = 0 } = input;
@@ -133,6 +158,8 @@ export function onSnapshotInstalled(raft: RaftState, input: Extract<RaftInput, {
     configurationChanged(raft);
   }
   raft.appliedBytes = 0;
+  raft.lacksSnapshot = input.isUnsaved === true;
+  if (raft.lacksSnapshot) stopParticipating(raft);
   if (raft.role !== "follower" || raft.term !== input.term || raft.leader !== input.from) return;
   raft.matched = Math.max(raft.matched, point.index);
   // The acknowledgement leaves only after the store has recorded that the log begins at this
@@ -146,7 +173,7 @@ export function onSnapshotSent(raft: RaftState, input: Extract<RaftInput, { kind
   const progress = raft.leadership?.progress.get(input.to);
   if (progress === undefined || progress.state !== "snapshot") return;
   if (input.ok) progress.becomeProbe(input.index + 1);
-  else progress.becomeProbe(progress.match + 1);
+  else progress.becomeProbe(progress.held + 1);
   // Do not send at once: the next answer to a heartbeat shows that the follower is there.
   progress.waiting = true;
   progress.waitingSince = raft.leadership?.round ?? 0;

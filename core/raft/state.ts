@@ -32,6 +32,12 @@ export interface WriteInFlight {
    * removed meanwhile.
    */
   through: LogIndex;
+  /** True for a write that was taken while the disk lacked a snapshot. */
+  readonly isTermOnly: boolean;
+  /** If the write fails, the next one repeats the entries after `after`, and these two changes. */
+  readonly after: LogIndex;
+  readonly truncateFrom: LogIndex | undefined;
+  readonly compactTo: LogIndex | undefined;
 }
 
 /** State that only a leader has. Discarded when it steps down. */
@@ -154,6 +160,15 @@ export class RaftState {
   compactTo: LogIndex | undefined = undefined;
   inFlight: WriteInFlight | undefined = undefined;
   ticketLast: WriteTicket = 0;
+  /** True from a failed write until the store can continue the log again. See disk.ts. */
+  cannotWrite = false;
+  /**
+   * True while `log.snapshot` stands for a snapshot that is not on the disk. The store gets no
+   * entries until one has been saved.
+   */
+  lacksSnapshot = false;
+  /** The entries up to here were known to be committed before the start. */
+  committedBefore: LogIndex = 0;
 
   snapshotRequested = false;
   /** Bytes of entries applied since the last snapshot. */
@@ -220,9 +235,15 @@ export class RaftState {
 
   /**
    * Sends a message as soon as the current term and vote are durable. If a crash erased them after
-   * the message had left, the server could contradict itself after the restart.
+   * the message had left, the server could contradict itself after the restart. A server that
+   * cannot write sends only replies that promise nothing.
    */
   send(message: RaftMessage): void {
+    if (this.cannotWrite) {
+      if (message.kind === "appendReply" || message.kind === "heartbeatReply")
+        this.messages.push({ ...message, cannotWrite: true });
+      return;
+    }
     if (this.hardStateDurable === this.hardStateVersion) {
       this.messages.push(message);
       return;
@@ -311,10 +332,11 @@ export class RaftState {
   }
 
   /**
-   * True when the disk has finished no part of a write for an election timeout. This server must
-   * not promise anything then.
+   * True when the disk has finished no part of a write for an election timeout, or the last
+   * write has failed. This server must not promise anything then.
    */
   get diskStalled(): boolean {
+    if (this.cannotWrite) return true;
     return this.inFlight !== undefined && this.now >= this.inFlight.progressAt + this.timing.election;
   }
 

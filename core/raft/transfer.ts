@@ -30,6 +30,15 @@ export function continueTransfer(raft: RaftState): void {
 }
 
 /**
+ * Tells the voter with the longest log to campaign, without waiting for it to catch up. The caller
+ * steps down at once, which ends its lease. This spares the others an election timeout.
+ */
+export function nameSuccessor(raft: RaftState): void {
+  const to = longestLog(raft);
+  if (to !== undefined) raft.send({ kind: "timeoutNow", from: raft.id, to, term: raft.term });
+}
+
+/**
  * The voter with the longest log, among those that were heard a moment ago. A silent one may well
  * have the whole log, but the message to it would be lost.
  */

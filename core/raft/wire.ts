@@ -49,16 +49,20 @@ function fieldsOf(message: RaftMessage): readonly unknown[] {
     case "preVoteReply":
     case "voteReply":
       return [message.granted];
-    case "append": {
-      const fields = [message.previousIndex, message.previousTerm, message.commit, flatten(message.entries)];
-      return message.isCommitOnly === true ? [...fields, true] : fields;
-    }
+    case "append":
+      return [
+        message.previousIndex,
+        message.previousTerm,
+        message.commit,
+        flatten(message.entries),
+        ...flag(message.isCommitOnly),
+      ];
     case "appendReply":
-      return [message.accepted, message.index, message.hintIndex, message.hintTerm];
+      return [message.accepted, message.index, message.hintIndex, message.hintTerm, ...flag(message.cannotWrite)];
     case "heartbeat":
       return [message.commit, message.round];
     case "heartbeatReply":
-      return [message.round];
+      return [message.round, ...flag(message.cannotWrite)];
     case "timeoutNow":
       return [];
     case "snapshotChunk": {
@@ -116,11 +120,12 @@ function decodeFields(
         index: fields.integer(),
         hintIndex: fields.integer(),
         hintTerm: fields.integer(),
+        ...(fields.addedFlag() && { cannotWrite: true }),
       };
     case "heartbeat":
       return { kind, ...envelope, commit: fields.integer(), round: fields.integer() };
     case "heartbeatReply":
-      return { kind, ...envelope, round: fields.integer() };
+      return { kind, ...envelope, round: fields.integer(), ...(fields.addedFlag() && { cannotWrite: true }) };
     case "timeoutNow":
       return { kind, ...envelope };
     case "snapshotChunk": {
@@ -145,6 +150,11 @@ function decodeFields(
     default:
       return unreachable(kind);
   }
+}
+
+/** A flag is the last item of its message, and is left out unless it is set. */
+function flag(value: true | undefined): readonly true[] {
+  return value === undefined ? [] : [value];
 }
 
 function flatten(entries: readonly LogEntry[]): readonly unknown[] {

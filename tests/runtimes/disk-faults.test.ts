@@ -85,7 +85,7 @@ function openLog(directory: string, fileSystem: FileSystem): WalRaftStore {
 }
 
 async function loaded(store: WalRaftStore): Promise<Log> {
-  const { hardState, entries, compacted } = await store.load();
+  const { hardState, entries, compacted = 0 } = await store.load();
   return { hardState, indexes: entries.map(({ index }) => index).filter((index) => index > compacted) };
 }
 
@@ -124,14 +124,20 @@ describe("the log on a disk with faults", () => {
           [() => store.compact(2), (log) => ({ ...log, indexes: log.indexes.filter((index) => index > 2) })],
         ];
         let well = true;
-        for (const [act, then] of steps) {
+        for (const [at, [act, then]] of steps.entries()) {
+          const write = writes[at - 1];
+          const truncateFrom = write?.entries[0]?.index;
+          const again = write && (() => store.write({ ...write, ...(truncateFrom && { truncateFrom }) }));
           const before = mayBe[0] as Log;
-          const became = await outcome(disk, act);
+          let became = await outcome(disk, act);
+          // The same batch may be written again, if it replaces what the failure may have left.
+          if (became === "failed" && fault === "once" && again !== undefined) {
+            became = await outcome(disk, again);
+            assert.equal(became, "done", where);
+          }
           mayBe = became === "done" ? [then(before)] : [before, then(before)];
           if (became === "done") continue;
           well = false;
-          // Nobody knows what the disk holds, so the log accepts nothing more.
-          if (became === "failed") await assert.rejects(store.write({ entries: [entry(9, 9)] }), AgentError, where);
           break;
         }
         if (!disk.dies) {

@@ -11,7 +11,7 @@
 import { createRandom, seedOf } from "../../adapters/shared/random.ts";
 import type { WalBatch } from "../../adapters/shared/wal-batch.ts";
 import { type FileStep, WalLog, type WalOpened } from "../../adapters/shared/wal-log.ts";
-import { markName } from "../../adapters/shared/wal-mark.ts";
+import { encodeMark, markName } from "../../adapters/shared/wal-mark.ts";
 import { SimFiles, sectorBytes } from "../../adapters/sim/files.ts";
 import { Violation } from "../../adapters/sim/checkers/violation.ts";
 import { crc32 } from "../../core/codec/checksums.ts";
@@ -128,9 +128,15 @@ class LogRun {
     if (!this.#perform(log.append(batch))) return false;
     this.#acknowledged = next;
     this.#index = next.entries[next.entries.length - 1]?.index ?? next.compacted;
-    if (below(random, 4) === 0 && !this.#perform([log.mark()])) return false;
+    if (below(random, 4) === 0 && !this.#perform([this.#mark(log)])) return false;
     if (below(random, 40) === 0) this.#rot();
     return !compacts || this.#perform(log.removeUpTo(compactTo));
+  }
+
+  #mark(log: WalLog): FileStep {
+    const bytes = encodeMark({ ...log.end, committed: 0 });
+    const isThere = this.#files.find(markName) !== undefined;
+    return isThere ? { kind: "write", name: markName, at: 0, bytes } : { kind: "create", name: markName, bytes };
   }
 
   #batch(): WalBatch {

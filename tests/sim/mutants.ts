@@ -49,10 +49,10 @@ export const mutations: readonly Mutation[] = [
     file: "core/raft/replication.ts",
     edits: [
       [
-        "if (raft.matched > raft.log.durable) raft.acknowledgementOwed = true;\n  else sendAcknowledgement",
+        "if (raft.matched > raft.log.durable && !raft.cannotWrite) raft.acknowledgementOwed = true;\n  else sendAcknowledgement",
         "sendAcknowledgement",
       ],
-      ["const index = Math.min(raft.matched, raft.log.durable);", "const index = raft.matched;"],
+      ["raft.matched : Math.min(raft.matched, raft.log.durable);", "raft.matched : raft.matched;"],
     ],
   },
   one(
@@ -236,8 +236,8 @@ export const mutations: readonly Mutation[] = [
   one(
     "lose an entry when compacting",
     "core/raft/snapshots.ts",
-    "raft.compactTo = log.purged;",
-    "raft.compactTo = log.purged + 1;",
+    "raft.compactTo = log.purged;\n}",
+    "raft.compactTo = log.purged + 1;\n}",
   ),
   one(
     "wait forever for a lost probe",
@@ -392,8 +392,8 @@ export const logMutations: readonly Mutation[] = [
   one(
     "note what is not durable yet",
     walLog,
-    "nextSequence: this.#nextSequence }) };",
-    "nextSequence: this.#nextSequence + 1 }) };",
+    "salt, nextSequence: this.#nextSequence };",
+    "salt, nextSequence: this.#nextSequence + 1 };",
   ),
   one("skip the fsync of a record", walLog, 'bytes: record }, { kind: "sync", name });', "bytes: record });"),
   one(
@@ -425,6 +425,36 @@ export const driverMutations: readonly Mutation[] = [
     '() => {\n        this.#writing = undefined;\n        this.feed({ kind: "written", ticket });\n        const error = undefined;\n        if (error === undefined) return;',
     { profile: "brittle" },
   ),
+  one(
+    "a failed write stops the server",
+    "core/raft/driver.ts",
+    ' || error.code !== "storage-failed") return this.#fail',
+    ' || error.code !== "") return this.#fail',
+  ),
+  one("a failed write is never tried again", "core/raft/write-failures.ts", "      this.#timer = undefined;\n", ""),
+  one("a leader that cannot write stays leader", "core/raft/disk.ts", 'if (raft.role === "follower") return;', "return;"),
+  one("a failed write is not repeated", "core/raft/disk.ts", "raft.written = Math.min(raft.written, failed.after);", ""),
+  one(
+    "a server that cannot write applies nothing",
+    "core/raft/replication.ts",
+    "if (raft.cannotWrite) log.waiveDurability();",
+    "",
+  ),
+  one("a server that cannot write acknowledges", "core/raft/state.ts", "{ ...message, cannotWrite: true }", "message"),
+  one(
+    "the leader counts entries that are only in memory",
+    "core/raft/replication.ts",
+    "reply.cannotWrite === undefined && progress.acknowledged",
+    "progress.acknowledged",
+  ),
+  one(
+    "the store trusts what it reads after a failed sync",
+    walLog,
+    'if (record !== undefined) steps.push({ kind: "write", name, ...record });',
+    "",
+    { profile: "brittle" },
+  ),
+  one("dropped entries need no snapshot", "core/raft/snapshots.ts", "  raft.lacksSnapshot = true;\n", "", { profile: "brittle" }),
   {
     name: "the store forgets to sync",
     file: "adapters/shared/raft-store.ts",

@@ -50,7 +50,7 @@ export class FullDisk {
 
   /** The error of a write that fails there. */
   get failure(): RegExp {
-    return this.#mounted ? /no space left on device.*Free some space and restart the agent/ : /file too large/i;
+    return this.#mounted ? /no space left on device.*Free some space/ : /file too large/i;
   }
 
   /**

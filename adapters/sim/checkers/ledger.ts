@@ -16,6 +16,9 @@
  *   acknowledged means equal       …and is what the leader of that term has there
  *   commit never falls             in one life of a server
  *   a stalled leader steps down    the disk of a leader that is not alone finishes something in each election timeout
+ *   a server that cannot write goes on       a failed write ends no process; liveness shows that it writes again
+ *   a server that cannot write only follows  it neither leads nor campaigns after a failed write
+ *   stale reads go on              …and applies what it knows to be committed
  *   one lease                      nobody is elected while a leader of an earlier term may answer reads alone
  *   no stale read                  a read sees everything that was acknowledged before it began
  *   one voter at a time            neighbouring configurations differ by one voter
@@ -148,6 +151,8 @@ export class Ledger {
   /** A message leaves. */
   said(message: RaftMessage, disk: Claims): void {
     const promised = this.#of(message.from);
+    // Such a reply promises nothing; `took` shows it if a leader counts it all the same.
+    if ("cannotWrite" in message) return;
     if (message.kind === "preVote" || message.kind === "preVoteReply") return;
     if (message.term > promised.term) promised.term = message.term;
     check(
@@ -206,8 +211,8 @@ export class Ledger {
     }
   }
 
-  /** A server's state machine took an entry. */
-  took(id: NodeId, inTerm: Term, entry: LogEntry, result: CommandResult | undefined, catalog: Catalog): void {
+  /** A server's state machine took an entry. After a failed write, its disk need not have it. */
+  took(id: NodeId, inTerm: Term, entry: LogEntry, result: CommandResult | undefined, catalog: Catalog, hasFailed = false): void {
     const { index, term, type, data } = entry;
     const answer = result === undefined ? "" : resultText(result);
     const known = this.applied[index - 1];
@@ -233,7 +238,7 @@ export class Ledger {
       );
     }
     const promised = this.#of(id);
-    if (index > promised.applied) promised.applied = index;
+    if (index > promised.applied && !hasFailed) promised.applied = index;
     if (index % hashEvery === 0) this.compare(id, index, catalog);
   }
 

@@ -88,6 +88,7 @@ export class GroupDisk {
           await raft.compact(index, onProgress);
           this.#durable.compact(index);
         },
+        noteCommitted: (index) => raft.noteCommitted?.(index),
         close: () => raft.close(),
       },
       snapshots: {

@@ -49,11 +49,9 @@ export interface Faults {
   readonly diskMax: Millis;
   /** Rate of syncs that take up to many election timeouts. */
   readonly stall: number;
-  /**
-   * Rate of syncs that fail. It is unknown what was stored, so the server stops and is restarted.
-   */
+  /** Rate of syncs that fail. The data stay readable, and never reach the disk by themselves. */
   readonly writeError: number;
-  /** A disk is full for up to `fullMax`. */
+  /** One disk is full, or all are, for up to `fullMax`. */
   readonly fullEvery: Millis;
   readonly fullMax: Millis;
   /**

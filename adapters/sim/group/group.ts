@@ -351,7 +351,11 @@ export class Group implements Surroundings {
 
   #fill(random: Random): void {
     const server = this.servers[below(random, this.servers.length)];
-    if (server === undefined) return;
+    // Servers hold the same data, so their disks often fill together.
+    for (const full of below(random, 3) === 0 ? this.servers : [server]) if (full !== undefined) this.#fillDisk(full, random);
+  }
+
+  #fillDisk(server: GroupServer, random: Random): void {
     server.disk.full = true;
     this.trace.mark(this.#now, happened.diskFull, server.number, 0, 0);
     this.trace.trace(this.#now, server.id, server.machine, "its disk is full");

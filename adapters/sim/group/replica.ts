@@ -89,7 +89,7 @@ export interface ReplicaOptions {
 export async function startReplica(options: ReplicaOptions): Promise<Replica> {
   const { group, id, clock, random, disk, bootstrap } = options;
   const stores = await disk.open();
-  const { machine, snapshot } = await loadRaft(stores.raft, stores.snapshots, {
+  const { machine, snapshot, writeFailure } = await loadRaft(stores.raft, stores.snapshots, {
     id,
     random,
     timing: group.faults.timing,
@@ -97,7 +97,7 @@ export async function startReplica(options: ReplicaOptions): Promise<Replica> {
     ...(bootstrap === undefined ? undefined : { bootstrap }),
     now: clock.monotonic(),
   });
-  const replica = new Replica(options, machine, stores);
+  const replica = new Replica(options, machine, stores, writeFailure);
   await replica.start(snapshot);
   return replica;
 }
@@ -113,11 +113,15 @@ export class Replica {
   readonly #random: Random;
   /** When the disk was given a write, or last finished a part of it, by the own clock. */
   #writeSince: Millis | undefined;
+  /** True if the store has refused the last write. */
+  #hasFailed = false;
   /** The last term in which it applied an entry as the leader. */
   #appliedTerm: Term = 0;
+  /** The commit index when it last could not write. Entries up to here need not be on its disk. */
+  #unwrittenTo: LogIndex = 0;
 
   /** `machine` was made from the content of the stores. The replica is not started yet. */
-  constructor(options: ReplicaOptions, machine: RaftMachine, stores: OpenDisk) {
+  constructor(options: ReplicaOptions, machine: RaftMachine, stores: OpenDisk, writeFailure: string | undefined) {
     const { group, id, clock, alive, onFatal } = options;
     const { raft: store, snapshots } = stores;
     this.#options = options;
@@ -150,6 +154,8 @@ export class Replica {
       onLeader: (event) => this.#onLeader(event),
       onConfiguration: (configuration) =>
         group.trace.trace(group.now, id, machine, `configuration ${describeConfiguration(configuration)}`),
+      writeFailure,
+      onWriteFailure: () => this.#onWriteFailure(),
       onFatal,
     });
     const { catalog } = this;
@@ -204,6 +210,16 @@ export class Replica {
     if (!this.#leads || !this.driver.leaseValid()) return;
     const { ledger } = this.#options.group;
     ledger.read(this.#options.id, ledger.acknowledged, this.machine.appliedIndex);
+  }
+
+  /** Checks the rules for a server whose last write has failed. */
+  checkUnwritable(): void {
+    if (!this.#hasFailed) return;
+    const { id } = this.#options;
+    const { role, commitIndex, applicableIndex } = this.machine;
+    check(role === "follower", "a server that cannot write only follows", () => `${id} is ${role} after a failed write`);
+    const tell = () => `${id} knows that ${commitIndex} is committed, and applies only up to ${applicableIndex}`;
+    check(applicableIndex === commitIndex, "stale reads go on", tell);
   }
 
   /** Reads without waiting for the barrier. Raft's own promise must hold without it. */
@@ -273,16 +289,33 @@ export class Replica {
   async #timed(onProgress: (() => void) | undefined, write: (noted: () => void) => Promise<void>): Promise<void> {
     const { clock } = this.#options;
     this.#writeSince = clock.monotonic();
-    await write(() => {
-      this.#writeSince = clock.monotonic();
-      onProgress?.();
-    });
-    this.#writeSince = undefined;
+    try {
+      await write(() => {
+        this.#writeSince = clock.monotonic();
+        onProgress?.();
+      });
+      this.#hasFailed = false;
+    } catch (error) {
+      this.#hasFailed = true;
+      throw error;
+    } finally {
+      this.#writeSince = undefined;
+    }
+  }
+
+  #onWriteFailure(): void {
+    const { group, id } = this.#options;
+    const { writeFailure } = this.driver;
+    this.#unwrittenTo = this.machine.commitIndex;
+    this.#happened(happened.writeFailed, writeFailure === undefined ? 0 : 1, 0, () => writeFailure ?? "writes again");
+    group.delicate(id, "write failed");
   }
 
   #send(message: RaftMessage): void {
     const { group, disk } = this.#options;
-    group.strictly(() => group.ledger.said(message, disk));
+    // A transfer promises nothing: the acknowledgement that follows it does.
+    if (message.kind !== "snapshotChunkReply" || this.driver.writeFailure === undefined)
+      group.strictly(() => group.ledger.said(message, disk));
     group.send(message);
   }
 
@@ -402,6 +435,7 @@ export class Replica {
 
   #apply(entries: readonly LogEntry[]): readonly unknown[] {
     const { group, id } = this.#options;
+    if (this.driver.writeFailure !== undefined) this.#unwrittenTo = this.machine.commitIndex;
     const results = entries.map((entry) => this.#applyEntry(entry));
     if (this.machine.role === "leader" && this.#appliedTerm !== this.machine.term) {
       this.#appliedTerm = this.machine.term;
@@ -420,7 +454,7 @@ export class Replica {
     if (command?.kind === "sessionDestroy" && entry.index > group.ledger.applied.length)
       group.ledger.ended(command.id, group.now);
     this.catalog.watches.flush();
-    group.ledger.took(id, this.machine.term, entry, result, this.catalog);
+    group.ledger.took(id, this.machine.term, entry, result, this.catalog, entry.index <= this.#unwrittenTo);
     return result;
   }
 

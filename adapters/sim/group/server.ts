@@ -205,6 +205,7 @@ export class GroupServer implements Machine {
     if (replica === undefined) return;
     const { machine } = replica;
     machine.validate();
+    replica.checkUnwritable();
     const { ledger, faults } = this.#group;
     const leadsOthersIn = machine.role === "leader" && !machine.isSoleVoter ? machine.term : 0;
     if (leadsOthersIn !== this.#reactsIn) {
@@ -250,12 +251,19 @@ export class GroupServer implements Machine {
   #onFatal(error: unknown): void {
     const code = error instanceof AgentError ? error.code : undefined;
     const starting = this.replica === undefined;
-    if (code === "storage-failed" || (code === "snapshot-corrupt" && !starting && this.#group.isHurt(this.id))) {
+    const isCorrupt = code === "wal-corrupt" || code === "snapshot-corrupt";
+    if (code === "storage-failed" && !starting) {
+      this.#group.strictly(() =>
+        check(false, "a server that cannot write goes on", () => `${this.id} stops: ${messageOf(error)}`),
+      );
+      return;
+    }
+    if (code === "storage-failed" || (isCorrupt && !starting && this.#group.isHurt(this.id))) {
       this.#happened(happened.writeFailed, 0, 0, () => `stops: ${messageOf(error)}`);
       this.#group.failed(this.id);
       return;
     }
-    if (!starting || (code !== "wal-corrupt" && code !== "snapshot-corrupt")) {
+    if (!starting || !isCorrupt) {
       this.#group.broke(error);
       return;
     }

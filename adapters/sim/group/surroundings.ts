@@ -9,9 +9,9 @@ import type { Trace } from "./trace.ts";
  * A critical moment, in which independent faults seldom happen. "leads": the server was elected, or
  * has applied its first entry since. "campaigns": it campaigns against another leader. "new
  * segment": its log has a new file without a record. "compacted": its log was cut behind a new
- * snapshot.
+ * snapshot. "write failed": it has ceased to write, or begun again.
  */
-export type Moment = "leads" | "campaigns" | "new segment" | "compacted";
+export type Moment = "leads" | "campaigns" | "new segment" | "compacted" | "write failed";
 
 /** The group, as one of its servers sees it. */
 export interface Surroundings {
@@ -29,7 +29,7 @@ export interface Surroundings {
   acknowledged(): void;
   /** Called at a critical moment of this server. A fault may follow. */
   delicate(id: NodeId, moment: Moment): void;
-  /** Called when its disk failed. Ends the process. */
+  /** Called when it has found its disk damaged, or could not open it. Ends the process. */
   failed(id: NodeId): void;
   /** Called when an event reaches this server. The server is checked once the event is handled. */
   touched(server: { look(): void }): void;

@@ -47,7 +47,7 @@ export interface ForwardedRequest<Value> {
 export interface LeaderForwarderOptions {
   readonly clock: Clock;
   readonly currentConfig: () => AgentConfig;
-  readonly raft: Pick<RaftNode, "leader" | "isLeader">;
+  readonly raft: Pick<RaftNode, "leader" | "isLeader" | "isSoleVoter" | "writeFailure">;
 }
 
 interface Held {
@@ -95,7 +95,8 @@ export class LeaderForwarder {
         deadline = clock.monotonic() + currentConfig().rpcHoldTimeout;
         cancel = request.ends?.at === "soon" ? late(clock, request.ends.cancel) : request.ends?.cancel;
       }
-      if (clock.monotonic() >= deadline) throw noLeader();
+      // A single server that cannot write has no election to wait for.
+      if (clock.monotonic() >= deadline || (raft.writeFailure !== undefined && raft.isSoleVoter())) throw this.#noLeader();
       // A successor may have been announced during the request, and is not announced again.
       await this.#hold(deadline, raft.leader() === undefined ? undefined : againAfter, cancel);
     }
@@ -118,7 +119,7 @@ export class LeaderForwarder {
     });
   }
 
-  /** Called when another server leads, or none. */
+  /** Called when another server leads, or none, and when this one cannot write. */
   onLeader(): void {
     const { clock, currentConfig, raft } = this.#options;
     const leader = raft.leader();
@@ -130,7 +131,7 @@ export class LeaderForwarder {
           pending.fail(new AgentError("leadership-lost", { message: leadershipLost })),
         );
     }
-    if (leader === undefined) return;
+    if (leader === undefined && raft.writeFailure === undefined) return;
     for (const held of [...this.#held]) held.release();
   }
 
@@ -138,6 +139,14 @@ export class LeaderForwarder {
   stop(): void {
     this.#stopped = true;
     for (const held of [...this.#held]) held.refuse();
+  }
+
+  /** Clients of Consul recognize the error by its first words. */
+  #noLeader(): AgentError {
+    const { writeFailure } = this.#options.raft;
+    const error = noLeader();
+    if (writeFailure === undefined) return error;
+    return new AgentError(error.code, { message: `${error.message}, and this server cannot write to its disk: ${writeFailure}` });
   }
 
   #close(pending: Pending): void {
@@ -168,7 +177,7 @@ export class LeaderForwarder {
       const left = Math.max(0, deadline - clock.monotonic());
       const timer: Timer =
         pause === undefined
-          ? clock.after(left, () => end(() => reject(noLeader())))
+          ? clock.after(left, () => end(() => reject(this.#noLeader())))
           : clock.after(Math.min(pause, left), () => end(resolve));
       this.#held.add(held);
       cancel?.addEventListener("abort", onCancel);

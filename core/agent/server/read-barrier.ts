@@ -1,7 +1,8 @@
 /**
  * The consistency modes: decides when this server's catalog may answer a read.
  *
- *   stale        at once, when the catalog has caught up with a leader since the start; until then as default
+ *   stale        at once, when the catalog has caught up with a leader since the start; until then as default,
+ *                unless the server cannot write: there may be no leader for as long as that lasts
  *   default      at the leader, while its lease holds
  *   consistent   at the leader, after a read index: a majority has said that it still leads
  *   a follower   asks the leader for the index from which on its own catalog is fresh enough, and waits for that
@@ -21,7 +22,7 @@ export interface ReadBarrierOptions {
   readonly clock: Clock;
   readonly raft: Pick<
     RaftNode,
-    "leader" | "leaseValid" | "isSoleVoter" | "appliedIndex" | "commitIndex" | "readIndex" | "whenApplied"
+    "leader" | "leaseValid" | "isSoleVoter" | "appliedIndex" | "commitIndex" | "readIndex" | "whenApplied" | "writeFailure"
   >;
   /** True while the leader must not vouch for its catalog (initial-restore.ts). */
   readonly isNew: () => boolean;
@@ -50,6 +51,8 @@ export class ReadBarrier {
     if (!this.#caughtUp && isNew()) return false;
     switch (consistency) {
       case "stale":
+        // The log then says what was committed, up to about a second before the last stop.
+        this.#caughtUp ||= raft.writeFailure !== undefined && raft.appliedIndex > 0 && hasApplied(raft);
         return this.#caughtUp || this.mayAnswerNow("default");
       case "default":
         return raft.leaseValid() && hasApplied(raft);
@@ -65,6 +68,10 @@ export class ReadBarrier {
       this.#caughtUp = true;
       if (consistency === "consistent") metrics.consistentRead.observe(0);
       return;
+    }
+    if (consistency === "stale" && raft.writeFailure !== undefined && raft.commitIndex > raft.appliedIndex) {
+      await raft.whenApplied(raft.commitIndex, readTimeout);
+      return this.reach(consistency, ends);
     }
     const consistent = consistency === "consistent";
     const begun = clock.monotonic();

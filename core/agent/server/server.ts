@@ -122,6 +122,7 @@ export class Server implements Role {
       onLeading: (leading) => this.#onLeading(leading),
       onLeader: (leader) => this.#onLeader(leader),
       onConfiguration: () => this.#connectServers(),
+      onWriteFailure: () => this.#components.store.onLeader(),
       onFatal: (error) => this.#onFatal(error),
     });
     peers.announce();
@@ -321,7 +322,7 @@ export class Server implements Role {
 
   #onFatal(error: unknown): void {
     const { logger, onEnd } = this.#options;
-    logger.log("error", "the log cannot be written any more; shutting down", { error: messageOf(error) });
+    logger.log("error", "Raft cannot go on; shutting down", { error: messageOf(error) });
     onEnd(1);
   }
 }

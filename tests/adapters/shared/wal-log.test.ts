@@ -73,12 +73,14 @@ describe("a log whose sync failed, and whose process restarted", () => {
   });
 });
 
+const note = (bytes: Uint8Array) => ({ kind: "create", name: markName, bytes }) as const;
+
 /** A log of three records with a mark behind them. The last record fills several sectors. */
 function marked(): Disk {
   const disk = new Disk(1);
   const { log } = disk.open();
   for (const index of [1, 2, 3]) disk.perform(log.append(batch(index)));
-  disk.perform([log.mark()]);
+  disk.perform([note(encodeMark({ ...log.end, committed: 2 }))]);
   return disk;
 }
 
@@ -103,7 +105,7 @@ describe("the mark of how far a log was durable", () => {
     const disk = marked();
     const { log } = disk.open();
     for (let index = 4; disk.files.list().length < 4; index++) disk.perform(log.append(batch(index)));
-    disk.perform([log.mark()]);
+    disk.perform([note(encodeMark({ ...log.end, committed: 2 }))]);
     const segments = disk.files.list().filter((file) => file.endsWith(".wal"));
     for (const gone of segments.toReversed()) {
       disk.files.remove(gone);
@@ -117,10 +119,10 @@ describe("the mark of how far a log was durable", () => {
     for (let at = 0; at < bytes.length; at++) {
       const damaged = bytes.slice();
       damaged[at] = (damaged[at] as number) ^ 4;
-      disk.perform([{ kind: "note", name: markName, bytes: damaged }]);
+      disk.perform([note(damaged)]);
       assert.deepEqual(indexes(disk.open().opened), [1, 2, 3]);
     }
-    disk.perform([{ kind: "note", name: markName, bytes }]);
+    disk.perform([note(bytes)]);
     const { log } = disk.open();
     disk.perform(log.append(batch(4)));
     assert.deepEqual(indexes(disk.open().opened), [1, 2, 3, 4]);
@@ -128,8 +130,9 @@ describe("the mark of how far a log was durable", () => {
     const other = new Disk(2);
     other.perform(other.open().log.append(batch(1)));
     const salt = new Uint8Array(8).fill(1);
-    other.perform([{ kind: "note", name: markName, bytes: encodeMark({ segment: 1, salt, nextSequence: 100 }) }]);
+    other.perform([note(encodeMark({ segment: 1, salt, nextSequence: 100, committed: 1 }))]);
     assert.deepEqual(indexes(other.open().opened), [1]);
+    assert.deepEqual([disk.open().opened.committed, other.open().opened.committed], [2, 0]);
   });
 });
 

@@ -163,12 +163,12 @@ describe("a Raft driver that is alone", () => {
     await driver.stop();
   });
 
-  it("stops for good when a write fails", async () => {
+  it("stops for good when a write fails with another error than `storage-failed`", async () => {
     const store = new SlowStore();
     const { driver, fatal } = await openSingle({ store });
     await settle();
     const waiting = assert.rejects(driver.change({ kind: "remove", id: "a" }));
-    store.pending.shift()?.finish(new Error("disk full"));
+    store.pending.shift()?.finish(new Error("bug"));
     await settle();
     await waiting;
     assert.equal(fatal.length, 1);

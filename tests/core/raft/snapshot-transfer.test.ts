@@ -41,6 +41,9 @@ function open(overrides: { readonly machine: object; readonly snapshots?: Snapsh
       installed.push(meta);
       return true;
     },
+    installUnsaved: async () => false,
+    canWrite: () => true,
+    onUnsaved: () => {},
     renew: async () => undefined,
   });
   return { clock, fed, sent, snapshots, transfer, installed };

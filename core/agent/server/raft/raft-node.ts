@@ -70,7 +70,9 @@ export interface RaftNodeEvents {
   /** Called when another server leads, or none. */
   readonly onLeader: (leader: NodeId | undefined) => void;
   readonly onConfiguration: () => void;
-  /** Called when the log cannot be written any more. */
+  /** Called when {@link RaftNode.writeFailure} begins or ends. */
+  readonly onWriteFailure: () => void;
+  /** Called when Raft has stopped for good. */
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -100,7 +102,7 @@ export class RaftNode {
   async start(address: Address, events: RaftNodeEvents): Promise<void> {
     const { runtime, storage, nodeId, peers, state } = this.#options;
     const at = formatAddress(address);
-    const machine = await this.#load(at);
+    const { machine, writeFailure } = await this.#load(at);
     this.#machine = machine;
     const log = new ElectionLog(this.#logger, { id: nodeId, address: at }, () => this.servers());
     this.#driver = new RaftDriver({
@@ -118,6 +120,8 @@ export class RaftNode {
         events.onConfiguration();
       },
       onLeader: (event) => this.#onLeader(event, log, events),
+      writeFailure,
+      onWriteFailure: events.onWriteFailure,
       onFatal: events.onFatal,
     });
     log.onStart();
@@ -155,7 +159,8 @@ export class RaftNode {
   receive(from: NodeId, bytes: Bytes): void {
     const message = decodeMessage(bytes);
     if (message?.from !== from) return;
-    if (message.kind === "appendReply" && message.accepted && this.#leading) this.#acknowledged.set(from, message.index);
+    if (message.kind === "appendReply" && message.accepted && !message.cannotWrite && this.#leading)
+      this.#acknowledged.set(from, message.index);
     // A voter that has lost entries could help to elect a leader without them.
     if (electionKinds.has(message.kind) && this.#options.peers.lacksEntries(from)) return;
     this.#driver?.receive(message);
@@ -339,6 +344,11 @@ export class RaftNode {
     return this.#machine?.progressOf(id);
   }
 
+  /** Like {@link RaftDriver.writeFailure}. */
+  get writeFailure(): string | undefined {
+    return this.#driver?.writeFailure;
+  }
+
   get lastIndex(): LogIndex {
     return this.#machine?.lastIndex ?? 0;
   }
@@ -376,14 +386,14 @@ export class RaftNode {
     return this.#driver;
   }
 
-  async #load(address: string): Promise<RaftMachine> {
+  async #load(address: string): ReturnType<typeof loadRaft> {
     const { runtime, storage, config, nodeId, sockets, logger, state } = this.#options;
     const isAlone = config.bootstrap || config.devMode || !sockets;
     if (isAlone && config.readReplica)
       throw new AgentError("config-invalid", {
         message: "A read replica needs sockets to reach the voters. Remove read_replica",
       });
-    const { machine, snapshot } = await loadRaft(storage.raft, storage.snapshots, {
+    const { machine, snapshot, writeFailure } = await loadRaft(storage.raft, storage.snapshots, {
       id: nodeId,
       random: runtime.random.fork("raft"),
       timing: raftTiming(config.raftMultiplier, config.devMode),
@@ -397,7 +407,7 @@ export class RaftNode {
       this.#logger.log("info", "restored from snapshot", { id: snapshot.id });
     }
     this.#checkMembership(machine, isAlone);
-    return machine;
+    return { machine, snapshot, writeFailure };
   }
 
   /**

@@ -8,7 +8,11 @@ describe("a read that waits for the leader's answer", () => {
     const clock = new VirtualClock();
     let leader = "old";
     const group = { leader: () => leader, isLeader: () => false };
-    const forwarder = new LeaderForwarder({ clock, raft: group, currentConfig: () => ({ rpcHoldTimeout: 7000 }) as AgentConfig });
+    const forwarder = new LeaderForwarder({
+      clock,
+      raft: Object.assign(group, { isSoleVoter: () => false, writeFailure: undefined }),
+      currentConfig: () => ({ rpcHoldTimeout: 7000 }) as AgentConfig,
+    });
     let answered: string | undefined;
     void forwarder
       .forward<string>({

@@ -42,6 +42,7 @@ async function follower(formats = new Map<string, number>()) {
       onLeading: () => {},
       onLeader: (leader) => leaders.push(leader),
       onConfiguration: () => {},
+      onWriteFailure: () => {},
       onFatal: (error) => assert.fail(String(error)),
     },
   );
