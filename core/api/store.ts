@@ -56,6 +56,11 @@ export interface ReadMeta {
   readonly isFiltered?: true;
   /** Set if a client agent has answered from a materialized view. */
   readonly isStreamed?: true;
+  /**
+   * Set if no server has answered a read with `servesStale`. `lastContact` then includes the time
+   * since a server did.
+   */
+  readonly isStale?: true;
 }
 
 /**
@@ -126,6 +131,12 @@ export interface SharedRead<Kind extends QueryKind, Rendered extends object> {
    * materialized view, and answer from it without asking a server (see {@link viewStalenessMax}).
    */
   readonly keepsView?: true;
+  /**
+   * For DNS: a stale read that does not block, of a service's instances by tags and health, or of a
+   * node without its services. If no server answers, a client agent may answer with the last state
+   * that it knew, within the limits of `dns_config`. If it has none, the read fails at once.
+   */
+  readonly servesStale?: true;
   /** Only the ACL store sets this. */
   readonly view?: CatalogView | undefined;
   readonly render: (answer: Answers[Kind], meta: ReadMeta) => Rendered;

@@ -142,6 +142,7 @@ function dns(values: Values, host: Expander) {
       maxStale: values.millis("dns_config.max_stale"),
       useCache: values.flag("dns_config.use_cache"),
       cacheMaxAge: values.millis("dns_config.cache_max_age"),
+      serveStaleMaxAge: values.millis("dns_config.serve_stale_max_age"),
       aRecordLimit: values.number("dns_config.a_record_limit"),
       udpAnswerLimit: values.number("dns_config.udp_answer_limit"),
       disableCompression: values.flag("dns_config.disable_compression"),

@@ -255,6 +255,8 @@ export interface DnsConfig {
   readonly useCache: boolean;
   /** How long the result of a prepared query is used if `useCache` is set. 0 means a second. */
   readonly cacheMaxAge: Millis;
+  /** How long a client agent that reaches no server answers from its last state. 0 means never. */
+  readonly serveStaleMaxAge: Millis;
   readonly aRecordLimit: number;
   readonly udpAnswerLimit: number;
   readonly disableCompression: boolean;

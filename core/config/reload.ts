@@ -35,6 +35,7 @@ export const reloadableFields: ReadonlyMap<string, string> = new Map([
   ["dns.onlyPassing", "dns_config.only_passing"],
   ["dns.recursorStrategy", "dns_config.recursor_strategy"],
   ["dns.recursorTimeout", "dns_config.recursor_timeout"],
+  ["dns.serveStaleMaxAge", "dns_config.serve_stale_max_age"],
   ["dns.serviceTtl", "dns_config.service_ttl"],
   ["dns.soa", "dns_config.soa.refresh"],
   ["dns.udpAnswerLimit", "dns_config.udp_answer_limit"],

@@ -154,6 +154,7 @@ function checkDns(config: AgentConfig): void {
   ] as const) {
     refuseUnless(value >= 0, `dns_config.${key} cannot be ${value}. Must be greater than or equal to zero`);
   }
+  refuseUnless(config.dns.serveStaleMaxAge >= 0, "dns_config.serve_stale_max_age cannot be negative. 0 turns stale answers off");
 }
 
 function checkBootstrap(config: AgentConfig, warnings: string[]): void {

@@ -12,7 +12,7 @@ import type { AgentApi } from "../../core/api/agent.ts";
 import type { NodeRecord } from "../../core/catalog/model/records.ts";
 import { sizeOf } from "../../core/catalog/model/size.ts";
 import { stalenessOf } from "../../core/api/cache.ts";
-import { type Consistency, viewStalenessMax } from "../../core/api/store.ts";
+import { type Consistency, type Shared, viewStalenessMax } from "../../core/api/store.ts";
 import type { Clock, Counter, Logger, Metrics } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { failedWith, messageOf } from "../../core/types/errors.ts";
@@ -21,6 +21,7 @@ import { type MaybePromise, then } from "./maybe-promise.ts";
 import { encodedMeta, ServiceView } from "./instances.ts";
 import type { ServiceTarget } from "./names.ts";
 import type { Settings } from "./settings.ts";
+import type { Freshness } from "./stale.ts";
 
 export interface CatalogReadsOptions {
   readonly agent: AgentApi;
@@ -41,6 +42,15 @@ interface NodeView {
 interface AddressView {
   /** "NAME.node" or "NAME.service". Undefined if nothing has the address. */
   readonly prefix: string | undefined;
+}
+
+interface Read<Kind extends QueryKind, View> {
+  /** Identifies the query. */
+  readonly key: string;
+  readonly query: QueryOf<Kind>;
+  readonly datacenter: string;
+  readonly make: (answer: Answers[Kind]) => View;
+  readonly freshness: Freshness;
 }
 
 /** The approximate memory of a shared view without its records. */
@@ -72,12 +82,12 @@ export class CatalogReads {
   }
 
   /** The instances of a service that may appear in answers: those without a critical check. */
-  serviceView(target: ServiceTarget, settings: Settings): MaybePromise<ServiceView> {
-    const found = this.#serviceView(target, settings);
+  serviceView(target: ServiceTarget, settings: Settings, freshness: Freshness): MaybePromise<ServiceView> {
+    const found = this.#serviceView(target, settings, freshness);
     return target.port === "" ? found : then(found, (view) => view.atPort(target.port));
   }
 
-  #serviceView(target: ServiceTarget, settings: Settings): MaybePromise<ServiceView> {
+  #serviceView(target: ServiceTarget, settings: Settings, freshness: Freshness): MaybePromise<ServiceView> {
     const { onlyPassing } = settings.config.dns;
     const { service, tag, through } = target;
     let query: QueryOf<"checkedInstances"> = { kind: "checkedInstances", service, passingOnly: onlyPassing };
@@ -90,40 +100,20 @@ export class CatalogReads {
       return view;
     };
     const key = `dns ${through ?? "service"} ${onlyPassing} ${tag.length} ${tag}${service}`;
-    if (usesCache(target.datacenter, settings)) return this.#cachedView(key, query, target.datacenter, make, settings);
-    if (!isOwn(target.datacenter, settings))
-      return this.#readLater(query, target.datacenter, consistencyOf(settings), settings).then(make);
-    const { server, useStreamingBackend, dns } = settings.config;
-    if (server || !useStreamingBackend || !dns.allowStale || dns.maxStale < viewStalenessMax)
-      return this.#view(key, query, make, (instances) => instances.some(isHealthy), settings);
-    return this.#sharedNow<ServiceView>(key, settings) ?? this.#materialized(key, query, make, settings);
+    const read = { key, query, datacenter: target.datacenter, make, freshness };
+    return this.#view(read, (instances) => instances.some(isHealthy), settings);
   }
 
-  /** Lets a client agent keep a materialized view of the service for the next questions. */
-  async #materialized(
-    key: string,
-    query: QueryOf<"checkedInstances">,
-    render: (instances: Answers["checkedInstances"]) => ServiceView,
-    settings: Settings,
-  ): Promise<ServiceView> {
-    const options = { consistency: "stale", token: this.#token } as const;
-    const { meta, rendered } = await this.#options.agent.store.readShared({ key, query, options, render, keepsView: true });
-    return this.#tooStale(meta.lastContact, settings) ? render(await this.#readLater(query, "", "default", settings)) : rendered;
-  }
-
-  nodeView(name: string, datacenter: string, settings: Settings): MaybePromise<NodeView> {
+  nodeView(name: string, datacenter: string, settings: Settings, freshness: Freshness): MaybePromise<NodeView> {
     const query: QueryOf<"nodeServices"> = { kind: "nodeServices", node: name };
-    const key = `dns node ${name}`;
-    if (usesCache(datacenter, settings)) return this.#cachedView(key, query, datacenter, nodeViewOf, settings);
-    if (!isOwn(datacenter, settings))
-      return this.#readLater(query, datacenter, consistencyOf(settings), settings).then(nodeViewOf);
-    return this.#view(key, query, nodeViewOf, (found) => found !== undefined, settings);
+    const read = { key: `dns node ${name}`, query, datacenter, make: nodeViewOf, freshness };
+    return this.#view(read, (found) => found !== undefined, settings);
   }
 
-  addressView(address: string, settings: Settings): MaybePromise<AddressView> {
+  addressView(address: string, settings: Settings, freshness: Freshness): MaybePromise<AddressView> {
     const query: QueryOf<"byAddress"> = { kind: "byAddress", address };
-    const exists = ({ nodes, services }: Answers["byAddress"]) => nodes.length > 0 || services.length > 0;
-    return this.#view(`dns address ${address}`, query, addressViewOf, exists, settings);
+    const read = { key: `dns address ${address}`, query, datacenter: "", make: addressViewOf, freshness };
+    return this.#view(read, ({ nodes, services }) => nodes.length > 0 || services.length > 0, settings);
   }
 
   /** Executes a prepared query. Undefined if there is no such query. */
@@ -156,27 +146,62 @@ export class CatalogReads {
     return (await cache.fetch(`dns ${executionKey(execution, options)}`, terms, load)).value;
   }
 
+  /** Chooses the source of a view. `exists` tells whether an answer has found the name. */
+  #view<Kind extends QueryKind, View extends object>(
+    read: Read<Kind, View>,
+    exists: (answer: Answers[Kind]) => boolean,
+    settings: Settings,
+  ): MaybePromise<View> {
+    const { query, datacenter, make } = read;
+    const { server, dns } = settings.config;
+    if (query.kind !== "byAddress" && usesCache(datacenter, settings)) return this.#cachedView(read, settings);
+    if (!server && dns.allowStale) return this.#clientView(read, settings);
+    if (isOwn(datacenter, settings)) return this.#ownView(read, exists, settings);
+    return this.#readLater(query, datacenter, consistencyOf(settings), settings).then(make);
+  }
+
   /** The view that the agent shares under `key`, if it is fresh. */
-  #sharedNow<View extends object>(key: string, settings: Settings): View | undefined {
+  #sharedNow<View extends object>(key: string, settings: Settings, freshness: Freshness): View | undefined {
     const { store, cache } = this.#options.agent;
     const { useCache, maxStale } = settings.config.dns;
     const shared = useCache
       ? cache.sharedNow<View>(key, this.#token)
       : store.sharedNow<View>(key, consistencyOf(settings), this.#token);
-    return shared !== undefined && stalenessOf(shared) <= maxStale ? shared.rendered : undefined;
+    return shared !== undefined && stalenessOf(shared) <= maxStale ? noted(shared, settings, freshness) : undefined;
+  }
+
+  /**
+   * Lets a client agent keep a materialized view for the next questions, and answer from its last
+   * state if no server does.
+   */
+  #clientView<Kind extends QueryKind, View extends object>(read: Read<Kind, View>, settings: Settings): MaybePromise<View> {
+    const { query, make, freshness } = read;
+    const { maxStale, serveStaleMaxAge } = settings.config.dns;
+    const datacenter = isOwn(read.datacenter, settings) ? "" : read.datacenter;
+    const [keepsView, servesStale] = [maxStale >= viewStalenessMax, serveStaleMaxAge > 0];
+    // The usual case builds no further key.
+    const key =
+      datacenter === "" && keepsView && servesStale ? read.key : JSON.stringify([read.key, datacenter, keepsView, servesStale]);
+    const shared = this.#sharedNow<View>(key, settings, freshness);
+    if (shared !== undefined) return shared;
+    const options = { consistency: "stale", datacenter, token: this.#token } as const;
+    return this.#options.agent.store
+      .readShared({ key, query, options, render: make, ...(keepsView && { keepsView }), ...(servesStale && { servesStale }) })
+      .then(async (found) =>
+        this.#tooStale(found.meta.lastContact, settings)
+          ? make(await this.#readLater(query, datacenter, "default", settings))
+          : noted(found, settings, freshness),
+      );
   }
 
   /** Returns the view from the agent's cache, or from the leader if that is beyond `max_stale`. */
   #cachedView<Kind extends QueryKind, View extends object>(
-    localKey: string,
-    query: QueryOf<Kind>,
-    datacenter: string,
-    make: (answer: Answers[Kind]) => View,
+    { key: localKey, query, datacenter, make, freshness }: Read<Kind, View>,
     settings: Settings,
   ): MaybePromise<View> {
     const options = { consistency: consistencyOf(settings), datacenter, token: this.#token };
     const key = `dns ${options.consistency} ${datacenter.length} ${datacenter}${localKey}`;
-    const shared = this.#sharedNow<View>(key, settings);
+    const shared = this.#sharedNow<View>(key, settings, freshness);
     if (shared !== undefined) return shared;
     const sized = (answer: Answers[Kind], bytes: number) => Object.assign(make(answer), { bytes });
     const render = (answer: Answers[Kind]) => sized(answer, sizeOf(answer));
@@ -189,24 +214,22 @@ export class CatalogReads {
       .then(async (found) =>
         this.#tooStale(stalenessOf(found), settings)
           ? make(await this.#readLater(query, datacenter, "default", settings))
-          : found.rendered,
+          : noted(found, settings, freshness),
       );
   }
 
   /**
    * Returns the shared view if it is fresh. Otherwise reads the catalog, and shares the view if the
    * name `exists`. Views of unknown names are not shared, because anyone could fill the memory with
-   * them. `key` identifies the query.
+   * them.
    */
-  #view<Kind extends QueryKind, View extends object>(
-    key: string,
-    query: QueryOf<Kind>,
-    make: (answer: Answers[Kind]) => View,
+  #ownView<Kind extends QueryKind, View extends object>(
+    { key, query, make, freshness }: Read<Kind, View>,
     exists: (answer: Answers[Kind]) => boolean,
     settings: Settings,
   ): MaybePromise<View> {
     const consistency = consistencyOf(settings);
-    const shared = this.#sharedNow<View>(key, settings);
+    const shared = this.#sharedNow<View>(key, settings, freshness);
     if (shared !== undefined) return shared;
     const now = this.#options.agent.store.readNow(query, consistency, this.#token);
     // An agent that has to ask a server does not share the view: it could not tell how long the
@@ -256,6 +279,16 @@ export class CatalogReads {
     if (lastContact > staleAfter) this.#staleQueries.add(1);
     return lastContact > settings.config.dns.maxStale;
   }
+}
+
+/** Returns the view, and notes if it is stale. The cache has an `age` while its watch fails. */
+function noted<View extends object>(
+  found: Shared<View> & { readonly age?: number },
+  settings: Settings,
+  freshness: Freshness,
+): View {
+  if (found.meta.isStale || ((found.age ?? 0) > 0 && settings.config.dns.serveStaleMaxAge > 0)) freshness.isStale = true;
+  return found.rendered;
 }
 
 function nodeViewOf(found: Answers["nodeServices"]): NodeView {

@@ -59,10 +59,18 @@ export class ServiceView {
   #entries = new Map<EntryKind, MaybePromise<Entries>>();
   #nameservers: readonly Nameserver[] | undefined;
   readonly #byPort = new Map<string, ServiceView>();
+  #selected: { readonly by: unknown; readonly view: ServiceView } | undefined;
 
   constructor(instances: readonly CheckedInstance[], clock: Clock) {
     this.instances = instances;
     this.#clock = clock;
+  }
+
+  /** The instances that `isWanted` accepts. The result is kept until another function is given. */
+  where(isWanted: (instance: CheckedInstance) => boolean): ServiceView {
+    if (this.#selected?.by !== isWanted)
+      this.#selected = { by: isWanted, view: new ServiceView(this.instances.filter(isWanted), this.#clock) };
+    return this.#selected.view;
   }
 
   /** The instances that have a port with this name, which becomes their only port. */

@@ -33,6 +33,7 @@ import { insideZones, type ServiceTarget, splitName, type Target, targetOf } fro
 import { preparedEntries, sourceIpOf } from "./prepared.ts";
 import { addressRecord, type DnsRecord, type Owner, rcodes, recordType, recordTypes, wantsAddress } from "./records.ts";
 import type { Settings } from "./settings.ts";
+import { type Freshness, LocalHealth } from "./stale.ts";
 
 export interface Question {
   readonly labels: readonly string[];
@@ -49,6 +50,7 @@ export interface Question {
   readonly subnet: Bytes | undefined;
   /** How many more host names inside our own zones may be followed. */
   readonly depth: number;
+  readonly freshness: Freshness;
 }
 
 export interface Outcome {
@@ -94,10 +96,12 @@ const consulService: ServiceTarget = {
 export class Lookup {
   readonly #options: DnsLookupOptions;
   readonly #catalog: CatalogReads;
+  readonly #localHealth: LocalHealth;
 
   constructor(options: DnsLookupOptions) {
     this.#options = options;
     this.#catalog = new CatalogReads(options);
+    this.#localHealth = new LocalHealth(options.agent, options.clock);
   }
 
   /**
@@ -136,7 +140,9 @@ export class Lookup {
   ): MaybePromise<Outcome> {
     switch (target.kind) {
       case "service":
-        return then(this.#catalog.serviceView(target, settings), (view) => this.#service(view, target, question, settings));
+        return then(this.#catalog.serviceView(target, settings, question.freshness), (view) =>
+          this.#service(view, target, question, settings),
+        );
       case "query":
         return this.#prepared(target, question, settings);
       case "node":
@@ -156,8 +162,17 @@ export class Lookup {
 
   #service(view: ServiceView, target: ServiceTarget, question: Question, settings: Settings): MaybePromise<Outcome> {
     if (view.instances.length === 0) return this.missing(settings);
-    const made = view.entries(question.type, target.service, target.datacenter || settings.datacenter, settings);
+    const datacenter = target.datacenter || settings.datacenter;
+    const made =
+      question.freshness.isStale && isOwn(datacenter, settings)
+        ? this.#withoutFailed(view, (from) => from.entries(question.type, target.service, datacenter, settings))
+        : view.entries(question.type, target.service, datacenter, settings);
     return then(made, (all) => this.#instances(withoutLoops(all, question.labels), question, settings));
+  }
+
+  /** If all instances seem to have failed, this agent is more likely cut off from them. */
+  #withoutFailed(view: ServiceView, entriesIn: (view: ServiceView) => MaybePromise<Entries>): MaybePromise<Entries> {
+    return then(entriesIn(view.where(this.#localHealth.filter())), (left) => (left.all.list.length > 0 ? left : entriesIn(view)));
   }
 
   async #prepared(
@@ -262,7 +277,7 @@ export class Lookup {
     const { type } = question;
     if (type !== recordTypes.A && type !== recordTypes.AAAA && type !== recordTypes.ANY && type !== recordTypes.TXT)
       return nothing;
-    return then(this.#catalog.nodeView(name, datacenter, settings), ({ node, texts }) => {
+    return then(this.#catalog.nodeView(name, datacenter, settings, question.freshness), ({ node, texts }) => {
       if (node === undefined) return this.missing(settings);
       const addresses = type === recordTypes.TXT ? [] : this.#nodeRecords(node, datacenter, question, settings);
       return then(addresses, (records): Outcome => {
@@ -288,7 +303,7 @@ export class Lookup {
 
   #reverse(address: string | undefined, question: Question, settings: Settings): MaybePromise<Outcome | undefined> {
     if (address === undefined) return undefined;
-    return then(this.#catalog.addressView(address, settings), ({ prefix }): Outcome | undefined => {
+    return then(this.#catalog.addressView(address, settings, question.freshness), ({ prefix }): Outcome | undefined => {
       const target = `${prefix}.${settings.datacenter}.${settings.domain}`;
       if (prefix === undefined || !nameFits(target)) return undefined;
       const authorities = question.type === recordTypes.SOA ? [this.#soa(settings)] : [];
@@ -301,7 +316,7 @@ export class Lookup {
    * servers.
    */
   #zone(question: Question, settings: Settings): MaybePromise<Outcome> {
-    return then(this.#catalog.serviceView(consulService, settings), (view) => {
+    return then(this.#catalog.serviceView(consulService, settings, question.freshness), (view) => {
       const servers: DnsRecord[] = [];
       const glue: DnsRecord[] = [];
       const candidates = view.nameservers(settings).slice();
@@ -352,7 +367,9 @@ export class Lookup {
     if (target.kind === "outside" || target.kind === "reverse") return [];
     const answersMax = Math.max(question.answersMax, hostRecordsMax);
     const inner: Question = { ...question, labels, type: recordTypes.ANY, owner: host, answersMax, depth: question.depth - 1 };
-    return then(this.#dispatch(target, inner, settings), (outcome) => outcome.answers);
+    const found = then(this.#dispatch(target, inner, settings), (outcome) => outcome.answers);
+    // The last known state may lack the host. The other records of the answer are still of use.
+    return question.freshness.isStale && found instanceof Promise ? found.catch(() => []) : found;
   }
 }
 

@@ -44,11 +44,13 @@ export interface DnsQuery {
   readonly edns: Edns | undefined;
 }
 
-interface Edns {
+export interface Edns {
   /** The size of the largest UDP answer that the client accepts. */
   readonly size: number;
   /** The client-subnet option with its scope set to 0, as the answer returns it. */
   readonly subnet: Bytes | undefined;
+  /** The code of the Extended DNS Error (RFC 8914) that the answer carries. */
+  readonly extendedError?: number;
 }
 
 export type Decoded =

@@ -13,6 +13,7 @@ import { rcodes } from "./records.ts";
 import type { Recursors } from "./recursors.ts";
 import { type Settings, settingsOf } from "./settings.ts";
 import { answersMax, type Client, fitForeign, fitReply, type Transport } from "./size.ts";
+import { markedStale, withStaleTtl } from "./stale.ts";
 
 const flagAuthoritative = 0x0400;
 const flagRecursionAvailable = 0x0080;
@@ -100,6 +101,7 @@ export class DnsServer {
       host: client.host,
       subnet: query.edns?.subnet,
       depth: depthMax,
+      freshness: { isStale: false },
     };
     const outcome = this.#options.lookup.find(target, question, settings);
     const kept = outcome instanceof Promise ? this.#wait(query, client) : query;
@@ -113,7 +115,9 @@ export class DnsServer {
       (target.kind === "reverse" ? this.#ptrQuery : this.#domainQuery).observe(now - began, now);
       if (found === undefined) return this.#recurse(kept, client, settings);
       const echoed = target.kind === "query" && found.rcode === rcodes.success ? scopedToSubnet(kept) : kept;
-      return this.#write(echoed, flagAuthoritative, found, transport, settings);
+      if (!question.freshness.isStale) return this.#write(echoed, flagAuthoritative, found, transport, settings);
+      this.#options.metrics.counter("dns.stale_answers").add(1);
+      return this.#write(markedStale(echoed, found.rcode), flagAuthoritative, withStaleTtl(found), transport, settings);
     });
   }
 

@@ -78,7 +78,8 @@ export function fitReply(query: DnsQuery, flags: number, reply: Reply, transport
   // If the client stated no size, software between it and us may decode the answer and send it on
   // without compression. So the size is measured without compression.
   const plain = transport === "tcp" || (udpSize(query) === udpBytes && cutByCount);
-  const bytesMax = transport === "tcp" ? tcpBytesMax : udpSize(query) - Math.max(spareBytes, optBytes(query));
+  const tcpMax = Math.min(tcpBytesMax, messageBytesMax - optBytes(query));
+  const bytesMax = transport === "tcp" ? tcpMax : udpSize(query) - Math.max(spareBytes, optBytes(query));
   const bytes = (candidate: Sections): number =>
     plain
       ? plainLength(query, candidate)
@@ -88,7 +89,7 @@ export function fitReply(query: DnsQuery, flags: number, reply: Reply, transport
   const fewer = whole.answers.length > 1 ? mostAnswers(whole, (candidate) => bytes(candidate) <= bytesMax) : whole;
   const fewerFlags = fewer.answers.length < whole.answers.length ? truncated : wholeFlags;
   // If only one answer is left, it may use the bytes that are otherwise kept free.
-  const hardMax = transport === "tcp" ? tcpBytesMax : udpSize(query) - optBytes(query);
+  const hardMax = transport === "tcp" ? tcpMax : udpSize(query) - optBytes(query);
   const fits = (candidate: Sections): boolean => bytes(candidate) <= hardMax;
   const fitted = fits(fewer) ? fewer : mostAdditionals(fewer, fits);
   if (fits(fitted)) return write(query, fewerFlags, fitted, rules);

@@ -8,7 +8,7 @@
 import { assert, unreachable } from "../../core/types/errors.ts";
 import { type Bytes, byteString } from "../../core/types/bytes.ts";
 import { headerBytes, labelBytesMax, roomToSend, word } from "../../core/dns/packets.ts";
-import { type DnsQuery, messageBytesMax } from "./message.ts";
+import { type DnsQuery, type Edns, messageBytesMax } from "./message.ts";
 import { type DnsRecord, type Owner, recordType, recordTypes } from "./records.ts";
 
 export interface Sections {
@@ -21,6 +21,8 @@ export interface Sections {
  * Larger than the longest message, so that a record may exceed the limit before this is checked.
  */
 const scratch = new Uint8Array(2 * messageBytesMax);
+const subnetOption = 8;
+const extendedErrorOption = 15;
 const dot = 0x2e;
 const asciiMax = 0x7f;
 const pointerOffsetMax = 0x3fff;
@@ -50,7 +52,7 @@ export function writeReply(query: DnsQuery, flags: number, sections: Sections, c
   for (const record of sections.answers) if (!writeRecord(query, record)) return undefined;
   for (const record of sections.authorities) if (!writeRecord(query, record)) return undefined;
   for (const record of sections.additionals) if (!writeRecord(query, record)) return undefined;
-  if (query.edns !== undefined) writeOpt(query.edns.size, query.edns.subnet);
+  if (query.edns !== undefined) writeOpt(query.edns);
   return used <= messageBytesMax ? used : undefined;
 }
 
@@ -64,7 +66,8 @@ export function takeWritten(): Bytes {
 /** The size of the answer's OPT record. */
 export function optBytes(query: DnsQuery): number {
   if (query.edns === undefined) return 0;
-  return 11 + (query.edns.subnet === undefined ? 0 : 4 + query.edns.subnet.length);
+  const { subnet, extendedError } = query.edns;
+  return 11 + (subnet === undefined ? 0 : 4 + subnet.length) + (extendedError === undefined ? 0 : 6);
 }
 
 /** The length of the message without compression and without the OPT record. */
@@ -240,17 +243,22 @@ function nextLabel(offset: number): number {
   return offset + (scratch[offset] as number) + 1;
 }
 
-function writeOpt(size: number, subnet: Bytes | undefined): void {
+function writeOpt({ size, subnet, extendedError }: Edns): void {
   scratch.fill(0, used, used + 11);
   setWord(used + 1, recordTypes.OPT);
   setWord(used + 3, size);
   used += 11;
-  if (subnet === undefined) return;
-  setWord(used - 2, 4 + subnet.length);
-  setWord(used, 8);
-  setWord(used + 2, subnet.length);
-  scratch.set(subnet, used + 4);
-  used += 4 + subnet.length;
+  const options = used;
+  if (subnet !== undefined) writeOption(subnetOption, subnet);
+  if (extendedError !== undefined) writeOption(extendedErrorOption, [extendedError >> 8, extendedError & 255]);
+  setWord(options - 2, used - options);
+}
+
+function writeOption(code: number, data: ArrayLike<number>): void {
+  setWord(used, code);
+  setWord(used + 2, data.length);
+  scratch.set(data, used + 4);
+  used += 4 + data.length;
 }
 
 function setWord(at: number, value: number): void {

@@ -528,6 +528,7 @@ export const viewMutations: readonly Mutation[] = [
   one("a rendering outlives a change", healthViews, "if (events.index > 0) this.#forgetRenderings(entry);", ""),
   one("a view outlives its stream", healthViews, "if (entry.ended.aborted) return;\n    // One", "return;\n    // One"),
   one("a default read trusts the view", healthViews, "let meta = isTrusted ?", "let meta = isTrusted || !ended.aborted ?"),
+  one("a stale view never ends", "core/agent/client/stale-views.ts", "allowStale ? serveStaleMaxAge : 0", "Infinity"),
   one("a watcher sleeps through a restore", healthViews, 'ended.reason === "replaced" || ', ""),
   one(
     "a subscription outlives a restore",

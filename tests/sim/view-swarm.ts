@@ -25,6 +25,7 @@ import { register } from "../core/catalog/random-commands.ts";
 const query = { kind: "checkedInstances", service: "web", passingOnly: false } as const;
 const token = "5ec2e700-0000-0000-0000-000000000001";
 const policyId = "90110700-0000-0000-0000-000000000001";
+const staleAgeMax: Millis = 5000;
 const nodes = ["n0", "n1", "n2", "n3"];
 
 class Violation extends Error {
@@ -60,6 +61,8 @@ export class ViewCluster {
   readonly hosts: readonly SimHost[];
   readonly servers: ({ readonly agent: Agent; readonly context: ServerContext; applied: LogIndex } | undefined)[] = [];
   client!: Agent;
+  /** The time since which the client agent reaches no server. */
+  clientCutOffAt: Millis = Number.POSITIVE_INFINITY;
   /** By log index. */
   readonly #states = new Map<LogIndex, State>();
   /** The log indexes that consistent reads have proved to be committed, and when. */
@@ -76,7 +79,11 @@ export class ViewCluster {
 
   async start(): Promise<void> {
     await Promise.all(this.hosts.map((_, at) => this.startServer(at)));
-    this.client = await startAgent(this.world.host("client"), { ...this.#settings(), server: false });
+    this.client = await startAgent(this.world.host("client"), {
+      ...this.#settings(),
+      server: false,
+      dns_config: { serve_stale_max_age: `${staleAgeMax}ms` },
+    });
     await this.hide("nothing");
     const secretHash = hashSecret((this.hosts[0] as SimHost).runtime.crypto, token);
     const links = {
@@ -165,7 +172,7 @@ export class ViewCluster {
     const { store } = this.client;
     const { meta, rendered } =
       (keepsView ? store.sharedNow<{ summary: string }>(request.key, consistency, token) : undefined) ??
-      (await store.readShared({ ...request, ...(keepsView && { keepsView }) }, { minIndex, wait, cancel }));
+      (await store.readShared({ ...request, ...(keepsView && { keepsView, servesStale: true }) }, { minIndex, wait, cancel }));
     const { summary } = rendered;
     // Permissions are checked before and after a read. A restore may undo a change in between.
     const { hidden } = this.#latest;
@@ -179,6 +186,11 @@ export class ViewCluster {
     if (consistency !== "stale" && latest < provedAt(begun)) throw new Violation("no stale read", summary);
     if (meta.isStreamed && meta.knownLeader && latest < provedAt(begun - viewStalenessMax))
       throw new Violation("a view's age is bounded", summary);
+    if (meta.isStale && !keepsView) throw new Violation("only DNS gets the last known state", summary);
+    if (meta.isStale && latest < provedAt(begun - meta.lastContact - viewStalenessMax))
+      throw new Violation("the last known state tells its age", summary);
+    if (meta.isStale && begun - this.clientCutOffAt > staleAgeMax + viewStalenessMax)
+      throw new Violation("the age of the last known state is bounded", summary);
     return { meta, summary };
   }
 
@@ -293,7 +305,7 @@ function breakSomething(cluster: ViewCluster, random: Random): () => Promise<voi
   const at = below(random, 3);
   const host = cluster.hosts[at] as SimHost;
   const isServer = (address: string): boolean => cluster.hosts.some((server) => server.address === address);
-  const choice = below(random, 5);
+  const choice = below(random, 6);
   if (choice === 0) {
     cluster.servers[at] = undefined;
     host.crash(below(random, 2) === 0 ? "power" : "process");
@@ -305,9 +317,12 @@ function breakSomething(cluster: ViewCluster, random: Random): () => Promise<voi
   const touches = (from: string, to: string): boolean => from === host.address || to === host.address;
   if (choice === 1) faults.streamCuts = 30;
   else if (choice === 2) faults.cut = touches;
+  else if (choice === 3) faults.cut = (from, to) => isServer(from) !== isServer(to);
   // The client still reaches this server, but the server has no leader.
   else faults.cut = (from, to) => touches(from, to) && isServer(from) && isServer(to);
+  if (choice === 3) cluster.clientCutOffAt = cluster.world.now;
   return async () => {
+    cluster.clientCutOffAt = Number.POSITIVE_INFINITY;
     faults.streamCuts = 0;
     faults.cut = () => false;
   };

@@ -17,7 +17,7 @@ import { between } from "../../ports/random.ts";
 import type { RpcClient } from "../../rpc/client.ts";
 import { type ReadBody, readReplies, readWhole } from "../../rpc/codec.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError, messageOf, noKnownServers, rejected } from "../../types/errors.ts";
+import { AgentError, type ErrorCode, messageOf, noKnownServers, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { ServerList } from "./server-list.ts";
 import type { ValueReader } from "../../codec/value-stream.ts";
@@ -161,6 +161,7 @@ interface Failure {
   readonly error: AgentError;
 }
 
+const outageCodes: readonly ErrorCode[] = ["connection-closed", "connection-refused", "no-leader", "timeout"];
 const callPrefix = "rpc error making call: ";
 const dialPrefix = "rpc error getting client: ";
 
@@ -205,6 +206,12 @@ function prefixed(error: AgentError): AgentError {
 /** People paste a secret where an ID belongs, and the errors of ACLs quote that ID. */
 function loggedError(method: string, { message }: AgentError): string {
   return method.startsWith("ACL.") ? message.replace(/([0-9a-f]{8})-[0-9a-f-]{27}/gi, "$1<hidden>") : message;
+}
+
+/** Whether a call has failed because no server could answer it, and not because one refused it. */
+export function isOutage(error: unknown): boolean {
+  if (!(error instanceof AgentError)) return false;
+  return outageCodes.includes(error.code) || error.message === noKnownServers || error.message.startsWith(dialPrefix);
 }
 
 export function noServers(): AgentError {

@@ -16,7 +16,6 @@ import type { Bytes } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { StringMap } from "../../types/json.ts";
 import { Members } from "../members/members.ts";
-import { fetchGrants } from "../../endpoints/acl-resolve.ts";
 import { roleAcl } from "../acl/acl.ts";
 import { RemoteResolver } from "../acl/remote-resolver.ts";
 import { ClientCluster } from "./cluster.ts";
@@ -74,13 +73,14 @@ export class Client implements Role {
       config: currentConfig,
       clusterSize: () => members.members("lan").length,
       usesViews: () => config.useStreamingBackend && this.#cluster.hasOnlyProconsulServers,
+      hasAcls: () => this.#cluster.mayHaveAcls,
     });
     const { store } = servers;
     this.#options = options;
     this.#logger = logger;
     this.#members = members;
     this.#servers = servers;
-    const fetch = (secret: string) => fetchGrants((call, where) => store.call(call, where), secret, config.datacenter);
+    const fetch = (secret: string) => store.grantsOf(secret);
     this.acl = config.acl.isEnabled ? roleAcl(new RemoteResolver({ ...runtime, config, fetch }), options.denials) : withoutAcls;
     this.store = store;
     this.client = { ...clientContext(options, plain, members), connect: () => servers.connect() };

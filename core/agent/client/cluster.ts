@@ -58,6 +58,7 @@ export class ClientCluster {
   #events: ClientClusterEvents | undefined;
   #serverCount = 0;
   #hasOnlyProconsulServers = false;
+  #mayHaveAcls = true;
   #leader = "";
   #peers: readonly string[] = [];
   #datacenters: readonly string[];
@@ -127,6 +128,11 @@ export class ClientCluster {
     return this.#hasOnlyProconsulServers;
   }
 
+  /** False if all servers that were last alive have said that their ACLs are off. */
+  get mayHaveAcls(): boolean {
+    return this.#mayHaveAcls;
+  }
+
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#timer?.cancel();
@@ -146,6 +152,7 @@ export class ClientCluster {
     const alive = members.servers().filter((server) => server.reachable);
     servers.set(alive);
     this.#hasOnlyProconsulServers = alive.every(({ isProconsul }) => isProconsul);
+    if (alive.length > 0) this.#mayHaveAcls = alive.some(({ hasAcls }) => hasAcls);
     const first = alive.length > 0 && this.#serverCount === 0;
     this.#serverCount = alive.length;
     if (first) {

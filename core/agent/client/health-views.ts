@@ -9,8 +9,9 @@
  * other read first asks a server for the index of the service, with its own consistency, and uses
  * the view if that has the index, and was filtered with the permissions that the reader has now.
  *
- * Invariant: a view exists only while its subscription does. When that ends, its readers ask a
- * server as if there were no views. So errors, retries and outages have only one implementation.
+ * Invariant: a view answers only while its subscription lasts. When that ends, its readers ask a
+ * server as if there were no views. So errors and retries have only one implementation. The view
+ * then passes to stale-views.ts, for reads that accept its last state if no server answers.
  */
 import {
   type Blocking,
@@ -31,6 +32,7 @@ import {
   decodeEvents,
   type Ending,
   encodeSubject,
+  queryOf,
   readsEverything,
   type ServiceIndex,
   type Subject,
@@ -47,9 +49,10 @@ import { type AgentError, failedWith } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import type { Steps } from "../../types/steps.ts";
 import { cacheKeyLengthMax } from "../../types/work-limits.ts";
-import type { ServerCalls } from "./calls.ts";
+import { isOutage, type ServerCalls } from "./calls.ts";
 import { CoalescedReads } from "./coalesced-reads.ts";
-import { MaterializedView, type ViewMemory } from "./materialized-view.ts";
+import { MaterializedView, unsizedBytesPerInstance, type ViewMemory } from "./materialized-view.ts";
+import { StaleViews, type StaleViewsOptions } from "./stale-views.ts";
 import { SharedRenderings } from "../acl/shared-renderings.ts";
 import { keyForToken } from "../../api/read-key.ts";
 import { BoundedMap } from "../../types/bounded-map.ts";
@@ -57,10 +60,10 @@ import { BoundedMap } from "../../types/bounded-map.ts";
 type Request = SharedRead<QueryKind, object>;
 type HealthRequest = SharedRead<"checkedInstances", object>;
 
-export interface HealthViewsOptions {
+export interface HealthViewsOptions extends Pick<StaleViewsOptions, "probe" | "grantsOf"> {
   readonly clock: Clock;
   readonly random: Random;
-  readonly config: () => Pick<AgentConfig, "datacenter" | "defaultQueryTime" | "maxQueryTime">;
+  readonly config: () => Pick<AgentConfig, "acl" | "datacenter" | "dns" | "defaultQueryTime" | "maxQueryTime">;
   readonly calls: Pick<ServerCalls, "stream">;
   readonly call: <Reply>(call: Call<Reply>, options: ReadOptions) => Promise<Reply>;
   /** Reads without a view. */
@@ -77,8 +80,6 @@ export interface HealthViewsOptions {
 const limitsDefault = { viewsMax: 2048, bytesMax: 256 * 1024 * 1024 };
 /** How many renderings of one view are kept. Queries with other tags or filters have their own. */
 const renderingsMax = 64;
-/** For a rendering that does not tell its size, such as DNS records. */
-const unsizedBytesPerInstance = 1024;
 const restrictedMax = 4096;
 /** So many instances are rendered in one go. */
 const shortListMax = 128;
@@ -136,6 +137,7 @@ interface Rendering {
 }
 
 export class HealthViews {
+  readonly stale: StaleViews;
   readonly #options: HealthViewsOptions;
   readonly #entries = new Map<string, Entry>();
   readonly #siblings = new Map<string, Siblings>();
@@ -158,6 +160,15 @@ export class HealthViews {
   constructor(options: HealthViewsOptions) {
     const { clock } = options;
     this.#options = options;
+    this.stale = new StaleViews({
+      ...options,
+      memory: this.#memory,
+      bytesMax: (options.limits ?? limitsDefault).bytesMax,
+      hasLiveViews: (token) => [...this.#entries.values()].some((entry) => entry.token === token),
+      onOutage: () => {
+        for (const entry of this.#entries.values()) this.#end(entry, "cancelled");
+      },
+    });
     this.#indexes = new CoalescedReads(clock);
     this.#turns = new SharedTurns(clock);
     this.#waiters = new Waiters({ clock, onDue: (now) => this.#onDue(now), onCancelled: (entry) => this.#release(entry) });
@@ -172,7 +183,7 @@ export class HealthViews {
   now(key: string, token: string | undefined): Shared<object> | undefined {
     const rendering = this.#renderings.get(keyForToken(key, token));
     if (rendering !== undefined) rendering.entry.usedAt = this.#options.clock.monotonic();
-    return rendering?.now;
+    return rendering?.now ?? this.stale.now(key, token);
   }
 
   /** Returns undefined if no view can answer. */
@@ -191,10 +202,18 @@ export class HealthViews {
   /** Ends the views that come from this server. Its connection may take long to time out. */
   serverFailed(name: string): void {
     for (const entry of this.#entries.values()) if (entry.server === name) this.#end(entry, "cancelled");
+    this.stale.suspect();
+  }
+
+  /** Ends all views of a token that a server has denied, or whose permissions have changed. */
+  revoke(token: string): void {
+    this.stale.revoke(token);
+    for (const entry of this.#entries.values()) if (entry.token === token) this.#end(entry, "permissions-changed");
   }
 
   /** Rejects all waiters. */
   stop(closed: AgentError): void {
+    this.stale.stop();
     this.#retryAt = Number.POSITIVE_INFINITY;
     for (const entry of this.#entries.values()) {
       this.#waiters.rejectAll(entry, closed);
@@ -376,10 +395,12 @@ export class HealthViews {
     const events = decodeEvents(reply);
     if (typeof events === "string") {
       if (events === "no-leader") this.#pause(retryAfter);
+      if (events === "permissions-changed") this.revoke(entry.token);
       this.#end(entry, events);
       return false;
     }
     const { view, siblings } = entry;
+    if (view.index === 0 && events.index > 0) this.stale.supersede(entry.token, queryOf(entry.subject));
     view.apply(events, siblings.latest);
     if (events.index > 0) siblings.latest = view;
     if (view.permissions === readsEverything) siblings.complete = entry;
@@ -394,6 +415,7 @@ export class HealthViews {
     // One reader's bad token must not cost the others their views.
     if (!failedWith(error, "permission-denied"))
       this.#pause(failedWith(error, "unknown-method") ? unsupportedRetryAfter : retryAfter);
+    if (isOutage(error)) this.stale.suspect();
     this.#end(entry, "cancelled");
   }
 
@@ -411,6 +433,7 @@ export class HealthViews {
   /** Ends views without waiters, the least recently used first, until `more` further ones fit. */
   #makeRoom(more: number): boolean {
     const { viewsMax, bytesMax } = this.#options.limits ?? limitsDefault;
+    this.stale.makeRoom();
     while (this.#entries.size + more > viewsMax || this.#memory.bytes > bytesMax) {
       let oldest: Entry | undefined;
       for (const entry of this.#entries.values())
@@ -436,7 +459,7 @@ export class HealthViews {
     if (siblings.complete === entry) siblings.complete = undefined;
     if (--siblings.count === 0) this.#siblings.delete(siblings.key);
     this.#forgetRenderings(entry);
-    entry.view.release();
+    this.stale.retain(entry.token, queryOf(entry.subject), entry.view);
     for (const waiter of entry.waiters) this.#wake(waiter);
     if (this.#entries.size > 0) return;
     this.#sweep?.cancel();

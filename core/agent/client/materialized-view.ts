@@ -7,6 +7,7 @@
 import type { ReadMeta } from "../../api/store.ts";
 import type { CheckedInstance } from "../../catalog/model/records.ts";
 import { shareCheckFields, shareServiceFields } from "../../catalog/model/shared-fields.ts";
+import { sizeOf } from "../../catalog/model/size.ts";
 import { foldedKey } from "../../catalog/tables/table.ts";
 import { decodeRegistration, type Events, type Subject } from "../../endpoints/subscribe.ts";
 import { OrderedMap } from "../../structures/ordered-map.ts";
@@ -17,6 +18,11 @@ import type { Steps } from "../../types/steps.ts";
 /** The record and the JSON of an instance take about this many times its bytes on the wire. */
 const decodedWeight = 4;
 const rowOverheadBytes = 256;
+/** For a rendering that does not tell its size, such as DNS records. */
+export const unsizedBytesPerInstance = 1024;
+/** The size of a list is estimated from so many of its instances. */
+const samplesMax = 32;
+const noBytes: Bytes = new Uint8Array(0);
 
 /** The approximate memory of all views. An instance that several of them share counts once. */
 export interface ViewMemory {
@@ -26,6 +32,8 @@ export interface ViewMemory {
 interface Row {
   readonly encoded: Bytes;
   instance: CheckedInstance | undefined;
+  /** Its approximate memory. */
+  bytes: number;
   /** The number of views that hold it. */
   holders: number;
 }
@@ -55,6 +63,25 @@ export class MaterializedView {
     return this.#shown.size;
   }
 
+  /** The approximate memory of the instances, including those that other views share. */
+  get bytes(): number {
+    return this.#shown.valuesOf("").reduce((sum, row) => sum + row.bytes, 0);
+  }
+
+  hasNode(node: string): boolean {
+    return this.#shown.hasPrefix(foldedKey(node, ""));
+  }
+
+  /** Fills a new view with a list that a server has sent, in place of a subscription's events. */
+  fill(instances: readonly CheckedInstance[], index: LogIndex): void {
+    const samples = instances.filter((_, at) => at % Math.ceil(instances.length / samplesMax) === 0);
+    const bytes = rowOverheadBytes + Math.ceil(sizeOf(samples) / samples.length);
+    for (const instance of instances)
+      this.#shown.set(foldedKey(instance.node.node, instance.service.id), { encoded: noBytes, instance, bytes, holders: 1 });
+    if (this.size > 0) this.#memory.bytes += bytes * this.size;
+    this.meta = { ...this.meta, index };
+  }
+
   /**
    * The work depends on the changes, and not on the size of the service. If `sibling` holds an
    * equal instance, both views share it.
@@ -67,7 +94,7 @@ export class MaterializedView {
       if (old !== undefined) this.#letGo(old);
       if (row === undefined) rows.delete(key);
       else rows.set(key, row);
-      if (row !== undefined && row.holders++ === 0) this.#memory.bytes += bytesOf(row);
+      if (row !== undefined && row.holders++ === 0) this.#memory.bytes += row.bytes;
     }
     this.#staged = index === 0 ? rows : undefined;
     if (index === 0) return;
@@ -77,11 +104,11 @@ export class MaterializedView {
   }
 
   /**
-   * Returns the instances that the view has now, in the catalog's order. They are frozen, and an
-   * unchanged one stays the same object. The steps throw `Malformed`.
+   * Returns the instances that the view has now, or those on `node`, in the catalog's order. They
+   * are frozen, and an unchanged one stays the same object. The steps throw `Malformed`.
    */
-  instances(): Steps<readonly CheckedInstance[]> {
-    return decoded(this.#shown.valuesOf(""), this.#subject, this.#memory);
+  instances(node?: string): Steps<readonly CheckedInstance[]> {
+    return decoded(this.#shown.valuesOf(node === undefined ? "" : foldedKey(node, "")), this.#subject, this.#memory);
   }
 
   /** Stops counting the memory of the instances. Call it once, and apply nothing afterwards. */
@@ -90,19 +117,15 @@ export class MaterializedView {
   }
 
   #letGo(row: Row): void {
-    if (--row.holders === 0) this.#memory.bytes -= bytesOf(row);
+    if (--row.holders === 0) this.#memory.bytes -= row.bytes;
   }
-}
-
-function bytesOf({ encoded, instance }: Row): number {
-  return rowOverheadBytes + encoded.length * (instance === undefined ? 1 : 1 + decodedWeight);
 }
 
 /** Copies the bytes, which would keep their whole reply in memory. */
 function rowOf(encoded: Bytes, known: Row | undefined): Row {
   return known !== undefined && equalBytes(known.encoded, encoded)
     ? known
-    : { encoded: encoded.slice(), instance: undefined, holders: 0 };
+    : { encoded: encoded.slice(), instance: undefined, bytes: rowOverheadBytes + encoded.length, holders: 0 };
 }
 
 function* decoded(rows: readonly Row[], { isMesh }: Subject, memory: ViewMemory): Steps<readonly CheckedInstance[]> {
@@ -110,6 +133,7 @@ function* decoded(rows: readonly Row[], { isMesh }: Subject, memory: ViewMemory)
   for (const row of rows) {
     if (row.instance === undefined) {
       row.instance = compact(decodeRegistration(row.encoded));
+      row.bytes += decodedWeight * row.encoded.length;
       if (row.holders > 0) memory.bytes += decodedWeight * row.encoded.length;
       yield;
     }

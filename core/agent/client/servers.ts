@@ -4,13 +4,14 @@
  */
 import { pauseAwareClock } from "../../ports/clock.ts";
 import type { AgentConfig } from "../../config/config.ts";
+import { nodeSessions } from "../../endpoints/session.ts";
 import { leaderCall } from "../../endpoints/status.ts";
 import type { ByteStream, Clock, Logger, Metrics, Random, Streams } from "../../ports/mod.ts";
 import { RpcClient } from "../../rpc/client.ts";
 import type { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { ClientStore } from "./store.ts";
-import { noServers, ServerCalls } from "./calls.ts";
+import { isOutage, noServers, ServerCalls } from "./calls.ts";
 import { type KnownServer, ServerList } from "./server-list.ts";
 
 export interface ClientServersOptions {
@@ -28,6 +29,7 @@ export interface ClientServersOptions {
   readonly refusal?: () => AgentError | undefined;
   /** See {@link ClientStore}. */
   readonly usesViews?: () => boolean;
+  readonly hasAcls?: () => boolean;
   /** Called when the last server was removed. */
   readonly onEmpty?: () => void;
 }
@@ -91,12 +93,32 @@ export class ClientServers {
       random: random.fork("views"),
       config,
       usesViews: options.usesViews,
+      hasAcls: options.hasAcls,
+      probe: () => this.#probe(config()),
     });
+  }
+
+  /**
+   * Asks one server after the other for a stale read that needs no permission. A ping would not
+   * do: a server that has found no leader since its start answers pings, but no reads.
+   */
+  async #probe({ datacenter, nodeName }: AgentConfig): Promise<boolean> {
+    const args = { Datacenter: datacenter, Node: nodeName, AllowStale: true };
+    for (let left = this.#servers.size; left > 0; left--) {
+      const server = this.#servers.first();
+      if (server === undefined) break;
+      const call = this.#client.call(server.address, nodeSessions.method, args, { timeout: pingTimeout });
+      if (!(await call.then(() => false, isOutage))) return true;
+      this.#servers.failed(server);
+    }
+    return false;
   }
 
   /** Takes over the servers that may be asked. Called for each change of a member. */
   set(servers: readonly KnownServer[]): void {
+    const before = this.#servers.size;
     this.#servers.set(servers);
+    if (this.#servers.size > before) this.store.views.stale.serverAdded();
   }
 
   /** The number of servers that gossip names, or that still answer. */

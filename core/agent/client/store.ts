@@ -8,6 +8,7 @@
  * Apart from the views, the store keeps no answers. The servers decide on consistency and
  * datacenters.
  */
+import { unknownToken } from "../../acl/denial.ts";
 import { keyForToken, readKey } from "../../api/read-key.ts";
 import type {
   Blocking,
@@ -19,9 +20,11 @@ import type {
   StoreApi,
   WriteOptions,
 } from "../../api/store.ts";
+import type { Grants } from "../../catalog/model/acl-records.ts";
 import type { Command, CommandResult } from "../../catalog/model/commands.ts";
 import type { Answers, Query, QueryKind, QueryOf, Selection } from "../../catalog/model/queries.ts";
 import type { AgentConfig } from "../../config/config.ts";
+import { fetchGrants } from "../../endpoints/acl-resolve.ts";
 import { instancesByAddress, nodeServiceList } from "../../endpoints/catalog.ts";
 import { fireEventCall } from "../../endpoints/internal.ts";
 import { argsOf, type Call, type ListCall } from "../../endpoints/dispatch/method.ts";
@@ -35,7 +38,7 @@ import type { ReadBody } from "../../rpc/codec.ts";
 import { late } from "../../time/late-cancel.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError, shuttingDown } from "../../types/errors.ts";
+import { AgentError, failedWith, messageOf, shuttingDown } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { ResponseDecoder } from "./answers.ts";
 import type { ServerCalls } from "./calls.ts";
@@ -51,6 +54,10 @@ export interface ClientStoreOptions {
   readonly config: () => AgentConfig;
   /** Whether the store may start materialized views now. By default it never does. */
   readonly usesViews?: (() => boolean) | undefined;
+  /** False if the servers are known to have no ACLs. By default they may have. */
+  readonly hasAcls?: (() => boolean) | undefined;
+  /** Resolves with whether a server answers stale reads. Never rejects. */
+  readonly probe: () => Promise<boolean>;
 }
 
 /**
@@ -86,7 +93,15 @@ export class ClientStore implements StoreApi {
       isEnabled: options.usesViews ?? (() => false),
       call: (call, where) => this.call(call, where),
       ask: (request, blocking) => this.#shared(request, blocking),
+      grantsOf: (secret) => (options.hasAcls?.() === false ? Promise.resolve("acls-disabled") : this.grantsOf(secret)),
     });
+  }
+
+  /** Asks a server for a token with its roles and policies. Undefined if there is no such token. */
+  async grantsOf(secret: string): Promise<Grants | undefined> {
+    const grants = await fetchGrants((call, where) => this.call(call, where), secret, this.#options.config().datacenter);
+    if (grants === undefined) this.views.revoke(secret);
+    return grants;
   }
 
   now(): number {
@@ -111,10 +126,11 @@ export class ClientStore implements StoreApi {
     const any = request as unknown as SharedRead<QueryKind, object>;
     const cancel = blocking?.cancel ?? request.options.cancel;
     const terms = { minIndex: 0, wait: 0, ...blocking, ...(cancel && { cancel }) };
-    return (await (this.views.read(any, terms) ?? this.#shared(any, terms))) as Shared<Rendered>;
+    const ask = () => this.views.read(any, terms) ?? this.#shared(any, terms);
+    return (await (request.servesStale ? this.views.stale.read(any, ask) : ask())) as Shared<Rendered>;
   }
 
-  /** Answers only reads with `keepsView`. */
+  /** Answers only reads with `keepsView` or `servesStale`. */
   sharedNow<Rendered extends object>(key: string, consistency: Consistency, token?: string): Shared<Rendered> | undefined {
     return consistency === "stale" ? (this.views.now(key, token) as Shared<Rendered> | undefined) : undefined;
   }
@@ -161,6 +177,11 @@ export class ClientStore implements StoreApi {
   /** Only equal secrets share a call, because only servers know their permissions. */
   #shared(asked: SharedRead<QueryKind, object>, blocking: Blocking): Promise<Shared<object>> {
     const request = { ...asked, key: keyForToken(asked.key, asked.options.token) };
+    if (asked.servesStale)
+      request.render = (answer, meta) => {
+        this.views.stale.retainAnswer(asked, answer, meta);
+        return asked.render(answer, meta);
+      };
     if (blocking.minIndex > 0) return this.#watches.wait(request, blocking);
     const ask = (cancel: Cancel | undefined) =>
       this.#rendered({ ...request, options: withCancel(request.options, cancel) }, undefined);
@@ -201,7 +222,15 @@ export class ClientStore implements StoreApi {
     };
     const timeout = timeoutAfter(wait);
     const cancel = blocking?.cancel ?? options.cancel;
-    return this.#options.calls.receive({ method: method.method, args, isRead: true, timeout, cancel }, readBody);
+    return this.#options.calls
+      .receive({ method: method.method, args, isRead: true, timeout, cancel }, readBody)
+      .catch((error: unknown) => {
+        // Another datacenter does not know the local tokens of this one.
+        const isHere = datacenter === this.#options.config().datacenter;
+        if (isHere && failedWith(error, "permission-denied") && messageOf(error).endsWith(unknownToken().message))
+          this.views.revoke(token);
+        throw error;
+      });
   }
 
   /** Makes two calls, because no method finds nodes by address. */

@@ -25,6 +25,7 @@ export interface ServerMember {
   readonly readReplica: boolean;
   /** False for a server of Consul. */
   readonly isProconsul: boolean;
+  readonly hasAcls: boolean;
 }
 
 const portMax = 65_535;
@@ -50,6 +51,7 @@ export function serverOf(member: Member, datacenter: string): ServerMember | und
     bootstrap: bootstrap === "1",
     readReplica: hasReplicaTag(member),
     isProconsul: member.tags["proconsul"] !== undefined,
+    hasAcls: member.tags["acls"] !== "0",
   };
 }
 

@@ -182,6 +182,7 @@ const rows: readonly Row[] = [
   ["dns_config.soa.min_ttl", "uint", 0, "yes", "built"],
   ["dns_config.use_cache", "bool", false, "yes", "built"],
   ["dns_config.cache_max_age", "duration", "0s", "yes", "built"],
+  ["dns_config.serve_stale_max_age", "duration", "24h", "yes", "built"], // Consul does not have it
   ["dns_config.prefer_namespace", "bool", false, "yes", "enterprise"],
   ["domain", "string", "consul.", "no", "built", "domain"],
   ["alt_domain", "string", "", "no", "built", "alt-domain"],

@@ -209,6 +209,8 @@ DNS:
   dns_config.use_cache: Answers lookups from the agent's cache, which blocking queries keep up to date.
   dns_config.cache_max_age: How long the result of a prepared query is reused under
     `dns_config.use_cache`. 0 means one second.
+  dns_config.serve_stale_max_age: How long a client agent that reaches no server answers lookups of a
+    service from the last state that it knew. 0 turns these answers off.
   dns_config.a_record_limit: The most A or AAAA records in an answer about a service. 0 means as many as
     the other limits allow.
   dns_config.udp_answer_limit: The most records in a UDP answer to a client that accepts only 512 bytes.

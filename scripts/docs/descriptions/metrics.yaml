@@ -31,6 +31,8 @@ DNS:
   dns.domain_query: The time to answer a question about the agent's domain.
   dns.ptr_query: The time to answer a reverse lookup.
   dns.stale_queries: Lookups whose server had had no contact with the leader for more than 5 seconds.
+  dns.stale_answers: Answers that a client agent gave from the last state that it knew, because no server
+    answered.
   dns.queries_dropped: Questions that were dropped because too many others were waiting.
   dns.connections_refused: TCP connections that were refused because too many were open.
   dns.recursions_refused: Questions that were not forwarded to a recursor because too many others were

@@ -529,6 +529,7 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
     maxStale: 87600 * 3600 * 1000,
     useCache: false,
     cacheMaxAge: 0,
+    serveStaleMaxAge: 86_400_000,
     aRecordLimit: 0,
     udpAnswerLimit: 3,
     disableCompression: false,

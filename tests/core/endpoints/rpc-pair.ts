@@ -180,7 +180,7 @@ export async function clientOf({ world }: ServedCatalog, hosts: readonly string[
   });
   servers.set(hosts.map((host) => ({ name: host, address: { host, port: 8300 } })));
   const calls = new ServerCalls({ client, servers, clock, random, logger, holdTimeout: () => config.rpcHoldTimeout });
-  return { store: new ClientStore({ calls, clock, random, config: () => config }), servers, lines };
+  return { store: new ClientStore({ calls, clock, random, config: () => config, probe: async () => true }), servers, lines };
 }
 
 export function testConfig(): Promise<AgentConfig> {

@@ -14,6 +14,7 @@ const dnsDefaults: DnsConfig = {
   allowStale: true,
   useCache: false,
   cacheMaxAge: 0,
+  serveStaleMaxAge: 86_400_000,
   maxStale: 87_600 * 3_600_000,
   aRecordLimit: 0,
   udpAnswerLimit: 3,
@@ -30,6 +31,7 @@ const dnsDefaults: DnsConfig = {
 
 const baseConfig = {
   nodeName: "node-a",
+  server: true,
   datacenter: "dc1",
   domain: "consul.",
   altDomain: "",

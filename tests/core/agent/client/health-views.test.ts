@@ -9,6 +9,7 @@ import type { QueryOf } from "../../../../core/catalog/model/queries.ts";
 import type { CheckedInstance } from "../../../../core/catalog/model/records.ts";
 import { Fields } from "../../../../core/codec/fields.ts";
 import { decode, type Encodable, encode } from "../../../../core/codec/msgpack.ts";
+import type { AgentConfig } from "../../../../core/config/config.ts";
 import { argsOf } from "../../../../core/endpoints/dispatch/method.ts";
 import { encodeCheckedInstance } from "../../../../core/endpoints/wire/records.ts";
 import type { RpcCall } from "../../../../core/rpc/server.ts";
@@ -52,7 +53,9 @@ function clientWith({ limits, error, meanwhile }: ClientOptions = {}) {
   const views = new HealthViews({
     clock,
     random: constantRandom(),
-    config: () => ({ datacenter: "dc1", defaultQueryTime: 600_000, maxQueryTime: 600_000 }),
+    config: () => ({ datacenter: "dc1", defaultQueryTime: 600_000, maxQueryTime: 600_000 }) as AgentConfig,
+    probe: async () => true,
+    grantsOf: async () => "acls-disabled",
     isEnabled: () => true,
     ...(limits && { limits }),
     async call(call, options) {

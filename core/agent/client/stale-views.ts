@@ -1,0 +1,366 @@
+/**
+ * Serve-stale (RFC 8767). Keeps materialized views after their subscriptions have ended, and
+ * answers from them while no server does. Only reads with `servesStale` get such answers.
+ *
+ *   read ──► a live view, or a server ──fails, or takes too long──► stale view
+ *                                                │
+ *                     until a probe is answered, later reads do not wait for a server
+ *
+ * Without a subscription, as under servers of Consul, a server's list takes the place of the view.
+ * Empty views are not kept, so invented names take no room from real ones.
+ *
+ * No server checks a stale answer. So the token's grants are fetched while servers answer, and its
+ * views end when they change.
+ */
+import { anonymous } from "../../acl/acl.ts";
+import { keyForToken } from "../../api/read-key.ts";
+import type { ReadMeta, Shared, SharedRead } from "../../api/store.ts";
+import type { Grants } from "../../catalog/model/acl-records.ts";
+import type { QueryKind, QueryOf } from "../../catalog/model/queries.ts";
+import type { CheckedInstance } from "../../catalog/model/records.ts";
+import { selectInstances } from "../../catalog/query/instances.ts";
+import { foldedKey } from "../../catalog/tables/table.ts";
+import type { AgentConfig } from "../../config/config.ts";
+import { type Clock, pause, type Timer } from "../../ports/clock.ts";
+import { between, type Random } from "../../ports/random.ts";
+import { CancelSource } from "../../time/cancel-source.ts";
+import { inTurns } from "../../time/turns.ts";
+import type { Millis } from "../../types/ids.ts";
+import { sameData } from "../../types/same.ts";
+import type { Steps } from "../../types/steps.ts";
+import { hasExpired } from "../acl/callers.ts";
+import { isOutage, noServers } from "./calls.ts";
+import { MaterializedView, unsizedBytesPerInstance, type ViewMemory } from "./materialized-view.ts";
+
+type Request = SharedRead<QueryKind, object>;
+type HealthQuery = QueryOf<"checkedInstances">;
+
+export interface StaleViewsOptions {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly config: () => Pick<AgentConfig, "acl" | "datacenter" | "dns">;
+  /** Resolves with whether a server answers stale reads. Never rejects. */
+  readonly probe: () => Promise<boolean>;
+  /** Asks a server. Resolves with undefined if the secret belongs to no token. */
+  readonly grantsOf: (secret: string) => Promise<Grants | "acls-disabled" | undefined>;
+  /** Stale and live views share `bytesMax`. */
+  readonly memory: ViewMemory;
+  readonly bytesMax: number;
+  readonly hasLiveViews: (token: string) => boolean;
+  /** Called when a probe has found no server. */
+  readonly onOutage: () => void;
+}
+
+/** The client response timer of RFC 8767. Many resolvers give up after two seconds. */
+const responseTimeout: Millis = 1500;
+/** The pause between two probes is one to two times as long. */
+const probeIntervalMin: Millis = 400;
+const sweepInterval: Millis = 60_000;
+const viewsMax = 4096;
+const renderingsMax = 64;
+
+interface StaleView {
+  readonly token: string;
+  readonly datacenter: string;
+  /** Identifies the token, the datacenter and the service. */
+  readonly key: string;
+  /** The tags by which a server has selected the instances. "" for a whole service. */
+  readonly tags: string;
+  readonly view: MaterializedView;
+  /** The keys of its renderings. */
+  readonly rendered: Set<string>;
+  renderedBytes: number;
+  /** The last contact with a server that had this state. */
+  contactAt: Millis;
+  /** How far that server was behind the leader. */
+  lastContact: Millis;
+}
+
+interface Rendering {
+  readonly from: StaleView;
+  readonly rendered: object;
+}
+
+interface TokenState {
+  /** Undefined until a server has confirmed the token. */
+  grants: Grants | "acls-disabled" | undefined;
+  confirmedAt: Millis;
+  isFetching: boolean;
+}
+
+export class StaleViews {
+  readonly #options: StaleViewsOptions;
+  /** The least recently renewed comes first. */
+  readonly #views = new Set<StaleView>();
+  /** By `key`, and then by `tags`. */
+  readonly #byService = new Map<string, Map<string, StaleView>>();
+  /** By the token and the key of the request. */
+  readonly #renderings = new Map<string, Rendering>();
+  /** The tokens of reads with `servesStale`. The views of others are not kept. */
+  readonly #tokens = new Map<string, TokenState>();
+  readonly #stopping = new CancelSource();
+  /** "late" after a read has failed or timed out, and "lost" after a probe has failed, too. */
+  #servers: "answering" | "late" | "lost" = "answering";
+  #isProbing = false;
+  #sweep: Timer | undefined;
+
+  constructor(options: StaleViewsOptions) {
+    this.#options = options;
+  }
+
+  /** Settles as `ask` does, but answers from a stale view if that finds no server in time. */
+  read(request: Request, ask: () => Promise<Shared<object>>): Promise<Shared<object>> {
+    if (this.#ageMax <= 0 || this.#stopping.aborted) return ask();
+    if (this.#servers !== "answering") {
+      const stale = this.#answer(request);
+      if (stale !== undefined) return stale;
+      if (this.#servers === "lost") return Promise.reject(noServers());
+    }
+    this.#track(request.options.token ?? "");
+    return new Promise((resolve, reject) => {
+      const answersStale = (): boolean => {
+        if (this.#servers === "answering") this.#servers = "late";
+        this.suspect();
+        const stale = this.#answer(request);
+        stale?.then(resolve, reject);
+        return stale !== undefined;
+      };
+      const timer = this.#options.clock.after(responseTimeout, answersStale);
+      ask()
+        .finally(() => timer.cancel())
+        .then(resolve, (error: unknown) => (isOutage(error) && answersStale()) || reject(error));
+    });
+  }
+
+  /** Returns the rendering of an earlier stale answer, if the outage goes on. */
+  now(key: string, token: string | undefined): Shared<object> | undefined {
+    const rendering = this.#servers === "answering" ? undefined : this.#renderings.get(keyForToken(key, token));
+    const meta = rendering && this.#metaOf(rendering.from);
+    return meta && { meta, rendered: rendering.rendered };
+  }
+
+  /** Takes over a view whose subscription has ended, or releases it. */
+  retain(token: string, query: HealthQuery, view: MaterializedView): void {
+    if (view.index === 0) view.release();
+    else this.#put(token, "", query, view, 0);
+  }
+
+  /** Keeps the list with which a server has answered a read. */
+  retainAnswer({ query, options }: Request, answer: unknown, meta: ReadMeta): void {
+    const { token = "" } = options;
+    if (query.kind !== "checkedInstances" || !this.#tokens.has(token)) return;
+    const instances = answer as readonly CheckedInstance[];
+    const datacenter = this.#remote(options.datacenter);
+    const known = this.#byService.get(keyOf(token, datacenter, query))?.get(tagsOf(query));
+    // A lower index is news after a restore, but a server without a leader is merely behind.
+    if (known !== undefined && meta.index < known.view.index && !meta.knownLeader) return;
+    if (known?.view.index === meta.index && known.view.size === instances.length) {
+      [known.contactAt, known.lastContact] = [this.#options.clock.monotonic(), meta.lastContact];
+      this.#views.delete(known);
+      this.#views.add(known);
+      return;
+    }
+    const view = new MaterializedView({ service: query.service, isMesh: query.through === "connect" }, this.#options.memory);
+    view.fill(instances, meta.index);
+    this.#put(token, datacenter, query, view, meta.lastContact);
+  }
+
+  /** Ends the stale views of a service, because a live view has a later state. */
+  supersede(token: string, query: HealthQuery): void {
+    for (const stale of this.#byService.get(keyOf(token, "", query))?.values() ?? []) this.#end(stale);
+  }
+
+  /** Ends the stale views of a token that was denied, or whose permissions have changed. */
+  revoke(token: string): void {
+    if (this.#tokens.delete(token)) this.#endAll(token);
+  }
+
+  /** Called when a server has failed. Probes the servers until one answers. */
+  suspect(): void {
+    if (!this.#isProbing && this.#tokens.size > 0) void this.#probe();
+  }
+
+  /** Called when gossip reports a new server, so that the next read asks it. */
+  serverAdded(): void {
+    this.#servers = "answering";
+  }
+
+  /** Ends views until all of them fit, the least recently renewed first. */
+  makeRoom(): void {
+    const { memory, bytesMax } = this.#options;
+    for (const stale of this.#views) {
+      if (this.#views.size <= viewsMax && memory.bytes <= bytesMax) return;
+      this.#end(stale);
+    }
+  }
+
+  stop(): void {
+    this.#stopping.abort();
+    this.#sweep?.cancel();
+    for (const token of this.#tokens.keys()) this.revoke(token);
+  }
+
+  get #ageMax(): Millis {
+    const { allowStale, serveStaleMaxAge } = this.#options.config().dns;
+    return allowStale ? serveStaleMaxAge : 0;
+  }
+
+  /** Returns "" for this agent's own datacenter. */
+  #remote(datacenter: string | undefined): string {
+    return datacenter === this.#options.config().datacenter ? "" : (datacenter ?? "");
+  }
+
+  /** Returns undefined if no view may answer. */
+  #answer(request: Request): Promise<Shared<object>> | undefined {
+    const { query, options } = request;
+    const { token = "" } = options;
+    const datacenter = this.#remote(options.datacenter);
+    if (query.kind === "nodeServices") return this.#answerNode(request, query.node, token, datacenter);
+    if (query.kind !== "checkedInstances") return undefined;
+    const byTags = this.#byService.get(keyOf(token, datacenter, query));
+    const from = byTags?.get(tagsOf(query)) ?? byTags?.get("");
+    const meta = from && this.#metaOf(from);
+    return meta && this.#render(from, request, query, meta).then((rendered) => ({ meta, rendered }));
+  }
+
+  /** SRV records name the nodes of instances, so those names must resolve, too. */
+  #answerNode({ render }: Request, name: string, token: string, datacenter: string): Promise<Shared<object>> | undefined {
+    const from = [...this.#views].findLast(
+      (stale) => stale.token === token && stale.datacenter === datacenter && stale.view.hasNode(name),
+    );
+    const meta = from && this.#metaOf(from);
+    if (from === undefined || meta === undefined) return undefined;
+    const found = inTurns(this.#options.clock, from.view.instances(name));
+    return found.then(([first]) => ({ meta, rendered: render(first && { node: first.node, services: [] }, meta) }));
+  }
+
+  /** Returns undefined if the view is too old, or its token may not be trusted any more. */
+  #metaOf({ token, view, contactAt, lastContact }: StaleView): ReadMeta | undefined {
+    const { clock, config } = this.#options;
+    const [{ acl, dns }, now] = [config(), clock.monotonic()];
+    const { grants, confirmedAt = 0 } = this.#tokens.get(token) ?? {};
+    const age = now - contactAt;
+    if (grants === undefined || age >= this.#ageMax || age + lastContact > dns.maxStale) return undefined;
+    const isDown = acl.downPolicy === "deny" && now - Math.max(contactAt, confirmedAt) >= acl.tokenTtl;
+    if (grants !== "acls-disabled" && (isDown || hasExpired(grants.token, clock))) return undefined;
+    return { index: view.index, knownLeader: false, lastContact: age + lastContact, isStale: true };
+  }
+
+  #render(from: StaleView, request: Request, query: HealthQuery, meta: ReadMeta): Promise<object> {
+    const { clock, memory } = this.#options;
+    const key = keyForToken(request.key, from.token);
+    const known = this.#renderings.get(key);
+    if (known !== undefined) return Promise.resolve(known.rendered);
+    function* steps(): Steps<object> {
+      const answer = yield* selectInstances(yield* from.view.instances(), query);
+      const rendered = request.render(answer, meta);
+      // Anyone can invent tags.
+      if (answer.length > 0) keep(rendered, answer.length);
+      return rendered;
+    }
+    const keep = (rendered: object, count: number): void => {
+      if (!this.#views.has(from) || from.rendered.size >= renderingsMax || from.rendered.has(key)) return;
+      this.#renderings.set(key, { from, rendered });
+      from.rendered.add(key);
+      from.renderedBytes += count * unsizedBytesPerInstance;
+      memory.bytes += count * unsizedBytesPerInstance;
+      this.makeRoom();
+    };
+    return inTurns(clock, steps());
+  }
+
+  #put(token: string, datacenter: string, query: HealthQuery, view: MaterializedView, lastContact: Millis): void {
+    const { clock, bytesMax } = this.#options;
+    const [key, tags] = [keyOf(token, datacenter, query), tagsOf(query)];
+    for (const old of this.#byService.get(key)?.values() ?? []) if (tags === "" || tags === old.tags) this.#end(old);
+    // One service must not take the place of all others.
+    if (view.size === 0 || view.bytes > bytesMax / 2 || !this.#tokens.has(token)) {
+      view.release();
+      return;
+    }
+    const contactAt = clock.monotonic();
+    const stale = { token, datacenter, key, tags, view, rendered: new Set<string>(), renderedBytes: 0, contactAt, lastContact };
+    // The renderings of the whole service are older for these tags.
+    const whole = this.#byService.get(key)?.get("");
+    if (whole !== undefined) this.#forgetRenderings(whole);
+    this.#byService.set(key, (this.#byService.get(key) ?? new Map()).set(tags, stale));
+    this.#views.add(stale);
+    this.makeRoom();
+  }
+
+  #end(stale: StaleView): void {
+    this.#views.delete(stale);
+    const byTags = this.#byService.get(stale.key);
+    if (byTags?.delete(stale.tags) && byTags.size === 0) this.#byService.delete(stale.key);
+    this.#forgetRenderings(stale);
+    stale.view.release();
+  }
+
+  #forgetRenderings(stale: StaleView): void {
+    for (const key of stale.rendered) this.#renderings.delete(key);
+    stale.rendered.clear();
+    this.#options.memory.bytes -= stale.renderedBytes;
+    stale.renderedBytes = 0;
+  }
+
+  #endAll(token: string): void {
+    for (const stale of this.#views) if (stale.token === token) this.#end(stale);
+  }
+
+  async #probe(): Promise<void> {
+    const { clock, random, probe, onOutage } = this.#options;
+    this.#isProbing = true;
+    while (this.#tokens.size > 0 && !(await probe())) {
+      if (this.#servers !== "lost") onOutage();
+      this.#servers = "lost";
+      await pause(clock, between(random, probeIntervalMin, 2 * probeIntervalMin), this.#stopping);
+    }
+    this.#servers = "answering";
+    this.#isProbing = false;
+  }
+
+  #track(token: string): void {
+    const state = this.#tokens.get(token) ?? { grants: undefined, confirmedAt: 0, isFetching: false };
+    this.#tokens.set(token, state);
+    if (state.grants === undefined) void this.#confirm(token, state);
+    this.#sweepLater();
+  }
+
+  async #confirm(token: string, state: TokenState): Promise<void> {
+    const { clock, grantsOf } = this.#options;
+    if (state.isFetching) return;
+    state.isFetching = true;
+    try {
+      const grants = await grantsOf(token || anonymous.secret);
+      if (grants === undefined || (state.grants !== undefined && !sameData(state.grants, grants))) this.#endAll(token);
+      [state.grants, state.confirmedAt] = [grants, clock.monotonic()];
+    } catch (error) {
+      if (!isOutage(error)) state.grants = undefined;
+    } finally {
+      state.isFetching = false;
+    }
+  }
+
+  #sweepLater(): void {
+    const { clock, hasLiveViews } = this.#options;
+    this.#sweep ??= clock.after(sweepInterval, () => {
+      this.#sweep = undefined;
+      const kept = new Set<string>();
+      for (const stale of this.#views)
+        if (clock.monotonic() - stale.contactAt >= this.#ageMax) this.#end(stale);
+        else kept.add(stale.token);
+      for (const [token, state] of this.#tokens)
+        if (!kept.has(token) && !(this.#ageMax > 0 && hasLiveViews(token))) this.#tokens.delete(token);
+        else if (this.#servers !== "lost") void this.#confirm(token, state);
+      if (this.#tokens.size > 0) this.#sweepLater();
+    });
+  }
+}
+
+function keyOf(token: string, datacenter: string, { service, through }: HealthQuery): string {
+  return JSON.stringify([token, datacenter, through, foldedKey(service)]);
+}
+
+function tagsOf({ tags = [] }: HealthQuery): string {
+  return tags.length === 0 ? "" : JSON.stringify(tags);
+}

@@ -1,0 +1,323 @@
+/** DNS at a client agent that loses its servers, with whole agents in virtual time. */
+import dnsPacket, { type RecordType } from "dns-packet";
+import type { SimHost } from "../../adapters/sim/host.ts";
+import { World } from "../../adapters/sim/world.ts";
+import { hashSecret } from "../../core/acl/secrets.ts";
+import type { Agent } from "../../core/agent/agent.ts";
+import type { Command } from "../../core/catalog/model/commands.ts";
+import type { Plugin } from "../../core/plugin/plugin.ts";
+import type { ServerContext } from "../../core/plugin/rpc.ts";
+import { aclPlugin } from "../../plugins/acl/plugin.ts";
+import { dnsPlugin } from "../../plugins/dns/plugin.ts";
+import { register } from "../core/catalog/random-commands.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { eventually, sleep, startAgent } from "./agent-swarm.ts";
+
+const minute = 60_000;
+const secret = "5ec2e700-0000-0000-0000-000000000001";
+const tokenId = "acce5502-0000-0000-0000-000000000001";
+const policyId = "90110700-0000-0000-0000-000000000001";
+
+/** By the code and the data of the EDNS option. */
+const extendedErrors: Readonly<Record<string, string>> = { "15 0003": "stale", "15 0013": "stale-nxdomain" };
+
+interface Setup {
+  readonly client?: object;
+  /** Turns ACLs on at the server, and gives the client a token for DNS. */
+  readonly token?: { readonly lifetime?: number };
+}
+
+/** One server and a client agent. The service "web" has two instances, and "db" has one. */
+class Cluster {
+  readonly world = new World(1);
+  readonly serverHost = this.world.host("server");
+  readonly clientHost = this.world.host("client");
+  readonly #asker = this.world.host("asker");
+  readonly #setup: Setup;
+  server!: ServerContext;
+  client!: Agent;
+
+  constructor(setup: Setup) {
+    this.#setup = setup;
+  }
+
+  async start(): Promise<void> {
+    const { token, client } = this.#setup;
+    await this.startServer();
+    if (token !== undefined) await this.#createToken(token.lifetime);
+    await this.write(register("n1", { id: "web", service: "web", tags: ["one"], port: 81 }, "10.9.0.1"));
+    await this.write(register("n2", { id: "web", service: "web", tags: ["two"], port: 82 }, "10.9.0.2"));
+    await this.write(register("n3", { id: "db", service: "db" }, "10.9.0.3"));
+    const acl = token && { acl: { enabled: true, default_policy: "deny", tokens: { dns: secret, agent: "root" } } };
+    this.client = await this.startClient(this.clientHost, { ...acl, ...client });
+    await sleep(this.world, 5000);
+  }
+
+  async startServer(): Promise<void> {
+    const acl = { enabled: this.#setup.token !== undefined, default_policy: "deny", tokens: { initial_management: "root" } };
+    const observer: Plugin = {
+      name: "observer",
+      setup: ({ server }) => {
+        this.server = server as ServerContext;
+      },
+    };
+    await startAgent(this.serverHost, { bootstrap: true, acl }, { plugins: [aclPlugin, observer] });
+  }
+
+  startClient(host: SimHost, settings: object = {}): Promise<Agent> {
+    const own = { server: false, client_addr: host.address, retry_join: [this.serverHost.address], ...settings };
+    return startAgent(host, own, { plugins: [dnsPlugin] });
+  }
+
+  async #createToken(lifetime: number | undefined): Promise<void> {
+    await this.allow("");
+    const secretHash = hashSecret(this.serverHost.runtime.crypto, secret);
+    const links = { policies: [{ id: policyId, name: "" }], roles: [], serviceIdentities: [], nodeIdentities: [] };
+    const expires = lifetime && this.serverHost.runtime.clock.wall() + lifetime;
+    const rest = { templatedPolicies: [], description: "", hash: "", isLocal: false, authMethod: "", created: 0, expires };
+    await this.write({ kind: "aclPut", table: "tokens", record: { id: tokenId, secret, secretHash, ...links, ...rest } });
+  }
+
+  /** Lets the token read the services with this prefix. */
+  allow(prefix: string): Promise<void> {
+    const rules = `node_prefix "" { policy = "read" } service_prefix "${prefix}" { policy = "read" }`;
+    const record = { id: policyId, name: "dns", description: "", hash: "", rules, datacenters: [] };
+    return this.write({ kind: "aclPut", table: "policies", record });
+  }
+
+  async write(command: Command): Promise<void> {
+    await eventually(this.world, () => this.server.store.write(command));
+    await sleep(this.world, 100);
+  }
+
+  async killServer(): Promise<void> {
+    this.serverHost.crash("process");
+    await sleep(this.world, 100);
+  }
+
+  /** Asks over UDP. `text` is like "10.9.0.1 stale" or "SERVFAIL". `took` is in milliseconds. */
+  async exchange(name: string, type: RecordType = "A", size: number | "no-edns" = 1232) {
+    const begun = this.world.now;
+    const opt = { type: "OPT", name: ".", udpPayloadSize: size } as dnsPacket.OptAnswer;
+    const questions = [{ name: `${name}.consul`, type }];
+    const query = dnsPacket.encode({ type: "query", id: 1, questions, additionals: size === "no-edns" ? [] : [opt] });
+    let receive = (_: Buffer): void => {};
+    const answered = new Promise<Buffer>((resolve) => (receive = resolve));
+    const at = { host: this.#asker.address, port: 0 };
+    const socket = await this.#asker.runtime.datagrams.bind(at, ({ payload }) => receive(Buffer.from(payload)));
+    socket.send({ host: this.clientHost.address, port: 8600 }, query);
+    const bytes = await answered.finally(() => socket.close());
+    const packet = dnsPacket.decode(bytes) as dnsPacket.DecodedPacket & { readonly rcode: string };
+    const options = packet.additionals?.flatMap((record) => (record.type === "OPT" ? record.options : [])) ?? [];
+    const marks = options.map(({ code, data }) => extendedErrors[`${code} ${data?.toString("hex")}`]);
+    const records = (packet.answers ?? []).map((one) =>
+      one.type === "SRV" ? one.data.target : String("data" in one && one.data),
+    );
+    const text = [...(packet.rcode === "NOERROR" ? records.sort() : [packet.rcode]), ...marks].join(" ");
+    return { text, packet, bytes, took: this.world.now - begun };
+  }
+
+  async ask(name: string, type: RecordType = "A"): Promise<string> {
+    return (await this.exchange(name, type)).text;
+  }
+}
+
+function scenario(name: string, setup: Setup, run: (cluster: Cluster) => Promise<void>): void {
+  it(name, async () => {
+    const cluster = new Cluster(setup);
+    await cluster.world.run(cluster.start().then(() => run(cluster)));
+  });
+}
+
+const fresh = "10.9.0.1 10.9.0.2";
+const stale = `${fresh} stale`;
+
+describe("DNS at a client agent without servers", () => {
+  const sources = {
+    "a materialized view": {},
+    "a server's list": { use_streaming_backend: false },
+    "the cache": { dns_config: { use_cache: true } },
+  };
+  for (const [source, client] of Object.entries(sources))
+    scenario(`marks an answer from ${source} as stale until the server is back`, { client }, async (cluster) => {
+      assert.equal(await cluster.ask("web.service"), fresh);
+      await cluster.killServer();
+      await sleep(cluster.world, minute);
+      const { text, packet } = await cluster.exchange("web.service");
+      assert.deepEqual([text, packet.answers?.map((record) => "ttl" in record && record.ttl)], [stale, [5, 5]]);
+      assert.equal(await cluster.ask("db.service"), "SERVFAIL");
+      cluster.serverHost.restart();
+      await cluster.startServer();
+      await eventually(cluster.world, () => cluster.client.store.read({ kind: "nodes" }, { consistency: "default" }));
+      if (source === "the cache") await sleep(cluster.world, 16_000);
+      assert.equal(await cluster.ask("web.service"), fresh);
+    });
+
+  scenario("answers other types, tags and nodes of a service that it was asked about", {}, async (cluster) => {
+    await cluster.ask("one.web.service");
+    await cluster.killServer();
+    assert.equal(await cluster.ask("two.web.service"), "10.9.0.2 stale");
+    assert.equal(await cluster.ask("_web._two.service", "SRV"), "n2.node.dc1.consul stale");
+    assert.equal(await cluster.ask("n2.node.dc1"), "10.9.0.2 stale");
+    assert.equal(await cluster.ask("web.service.dc1", "AAAA"), "stale");
+    assert.equal(await cluster.ask("three.web.service"), "NXDOMAIN stale-nxdomain");
+    assert.equal(await cluster.ask("n3.node"), "SERVFAIL");
+    assert.deepEqual((await cluster.exchange("web.service", "A", "no-edns")).packet.additionals, []);
+  });
+
+  scenario("keeps a marked answer within the size that the client accepts", {}, async (cluster) => {
+    for (let at = 10; at < 60; at++) await cluster.write(register(`n${at}`, { id: "web", service: "web" }, `10.9.0.${at}`));
+    await cluster.ask("web.service");
+    await cluster.killServer();
+    for (let size = 600; size < 616; size++) {
+      const { text, bytes } = await cluster.exchange("web.service", "A", size);
+      assert.ok(text.endsWith(" stale") && bytes.length <= size && bytes.length > size - 16, `${bytes.length} of ${size}`);
+    }
+  });
+
+  scenario("waits only once for servers that are silent", { client: { use_streaming_backend: false } }, async (cluster) => {
+    for (const name of ["web.service", "db.service"]) await cluster.ask(name);
+    cluster.world.network.faults.cut = (from, to) => [from, to].includes(cluster.serverHost.address);
+    const [first, second] = [await cluster.exchange("web.service"), await cluster.exchange("db.service")];
+    assert.deepEqual([first.text, second.text], [stale, "10.9.0.3 stale"]);
+    assert.ok(first.took < 1800 && second.took < 100, `${first.took} and ${second.took} ms`);
+  });
+
+  scenario(
+    "counts the age from the end of a subscription that was idle",
+    { client: { dns_config: { serve_stale_max_age: "40m" } } },
+    async (cluster) => {
+      await cluster.ask("web.service");
+      await sleep(cluster.world, 10 * minute);
+      await cluster.killServer();
+      await sleep(cluster.world, 33 * minute);
+      assert.equal(await cluster.ask("web.service"), stale);
+      await sleep(cluster.world, 3 * minute);
+      assert.equal(await cluster.ask("web.service"), "SERVFAIL");
+    },
+  );
+
+  scenario("keeps its views during a flood of unknown names", {}, async (cluster) => {
+    await cluster.ask("web.service");
+    await cluster.killServer();
+    for (let batch = 0; batch < 10; batch++)
+      await Promise.all(Array.from({ length: 500 }, (_, at) => cluster.ask(`unknown-${batch}-${at}.service`)));
+    assert.equal(await cluster.ask("web.service"), stale);
+  });
+
+  scenario("does not bring back a service whose last instance was removed", {}, async (cluster) => {
+    await cluster.ask("db.service");
+    await sleep(cluster.world, 10 * minute);
+    await cluster.write({ kind: "deregister", node: "n3", serviceId: "", checkId: "", now: 0 });
+    assert.equal(await cluster.ask("db.service"), "NXDOMAIN");
+    await cluster.killServer();
+    assert.equal(await cluster.ask("db.service"), "SERVFAIL");
+  });
+
+  scenario("leaves out nodes that gossip considers failed, unless that leaves none", {}, async (cluster) => {
+    const hosts = ["a", "b"].map((name) => cluster.world.host(name));
+    for (const host of hosts) await cluster.startClient(host, { services: [{ name: "api" }] });
+    await sleep(cluster.world, 30_000);
+    const both = await cluster.ask("api.service");
+    assert.equal(
+      both,
+      hosts
+        .map(({ address }) => address)
+        .sort()
+        .join(" "),
+    );
+    await cluster.killServer();
+    hosts[0]?.crash("power");
+    await sleep(cluster.world, minute);
+    assert.equal(await cluster.ask("api.service"), `${hosts[1]?.address} stale`);
+    hosts[1]?.crash("power");
+    await sleep(cluster.world, minute);
+    assert.equal(await cluster.ask("api.service"), `${both} stale`);
+  });
+
+  const withOwnInstance = { services: [{ name: "web", check: { ttl: "1h", status: "passing" } }] };
+  scenario("leaves out its own instance whose check has failed", { client: withOwnInstance }, async (cluster) => {
+    await sleep(cluster.world, 30_000);
+    const all = await cluster.ask("web.service");
+    await cluster.killServer();
+    assert.deepEqual([all.split(" ").length, await cluster.ask("web.service")], [3, `${all} stale`]);
+    await cluster.client.local.updateTtl("service:web", "critical", "");
+    await sleep(cluster.world, 1000);
+    assert.equal(await cluster.ask("web.service"), stale);
+  });
+
+  for (const limit of [
+    { serve_stale_max_age: "0s" },
+    { serve_stale_max_age: "20s" },
+    { max_stale: "20s" },
+    { allow_stale: false },
+  ])
+    scenario(`gives no answer beyond ${JSON.stringify(limit)}`, { client: { dns_config: limit } }, async (cluster) => {
+      await cluster.ask("web.service");
+      await cluster.killServer();
+      assert.equal(await cluster.ask("web.service"), Object.values(limit)[0] === "20s" ? stale : "SERVFAIL");
+      await sleep(cluster.world, 20_000);
+      assert.equal(await cluster.ask("web.service"), "SERVFAIL");
+    });
+
+  scenario("does not make other reads stale", {}, async (cluster) => {
+    await cluster.ask("web.service");
+    await cluster.killServer();
+    assert.equal(await cluster.ask("web.service"), stale);
+    const query = { kind: "checkedInstances", service: "web", passingOnly: false } as const;
+    await assert.rejects(
+      cluster.client.store.readShared({ key: "", query, options: { consistency: "stale" }, render: () => ({}) }),
+    );
+  });
+});
+
+describe("a stale DNS answer under ACLs", () => {
+  scenario("outlasts the token's TTL", { token: {} }, async (cluster) => {
+    await cluster.ask("web.service");
+    await sleep(cluster.world, 10 * minute);
+    await cluster.killServer();
+    await sleep(cluster.world, 10 * minute);
+    assert.equal(await cluster.ask("web.service"), stale);
+  });
+
+  const denying = { acl: { enabled: true, down_policy: "deny", tokens: { dns: secret } } };
+  const withoutAcls = { acl: { tokens: { dns: secret } } };
+  const endings = {
+    "ends with the token's TTL under down_policy = deny": { token: {}, client: denying },
+    "ends when the token expires": { token: { lifetime: minute } },
+    "ends when the token expires, also at a client without ACLs": { token: { lifetime: minute }, client: withoutAcls },
+  };
+  for (const [name, setup] of Object.entries(endings))
+    scenario(name, setup, async (cluster) => {
+      await cluster.ask("web.service");
+      await cluster.killServer();
+      assert.equal(await cluster.ask("web.service"), stale);
+      await sleep(cluster.world, minute);
+      assert.equal(await cluster.ask("web.service"), "SERVFAIL");
+    });
+
+  const deleteToken = (cluster: Cluster) => cluster.write({ kind: "aclDelete", table: "tokens", id: tokenId });
+  const revocations = { "was deleted": deleteToken, "has lost the service": (cluster: Cluster) => cluster.allow("db") };
+  for (const [what, revoke] of Object.entries(revocations))
+    for (const [view, idle, noticed] of [
+      ["a live", 1000, 0],
+      ["an idle", 10 * minute, minute],
+    ] as const)
+      scenario(`is not given from ${view} view if the token ${what}`, { token: {} }, async (cluster) => {
+        assert.equal(await cluster.ask("web.service"), fresh);
+        await sleep(cluster.world, idle);
+        await revoke(cluster);
+        await sleep(cluster.world, noticed);
+        await cluster.killServer();
+        assert.equal(await cluster.ask("web.service"), "SERVFAIL");
+      });
+
+  scenario("is not given after a server has denied the token for another name", { token: {} }, async (cluster) => {
+    await cluster.ask("web.service");
+    await sleep(cluster.world, 10 * minute + 5000);
+    await deleteToken(cluster);
+    assert.equal(await cluster.ask("n1.node"), "SERVFAIL");
+    await cluster.killServer();
+    assert.equal(await cluster.ask("web.service"), "SERVFAIL");
+  });
+});
