@@ -394,7 +394,7 @@ export class Agent implements AgentApi {
     this.#metrics.stop();
     this.#antiEntropy.stop();
     this.#coordinateSender.stop();
-    this.#registrations.stop();
+    const written = this.#registrations.stop();
     this.#central?.stop();
     this.cache.stop();
     this.#role.quiesce();
@@ -407,7 +407,8 @@ export class Agent implements AgentApi {
       this.#role.stop(),
       "what the server was writing to its log, its snapshots and its list of members",
     );
-    await endsBy(clock, deadline, this.#dependencies.storage.close(), "the files that were being written");
+    const closed = written.then(() => this.#dependencies.storage.close());
+    await endsBy(clock, deadline, closed, "the files that were being written");
     this.#logger.log("info", "shutdown complete");
   }
 

@@ -74,7 +74,7 @@ export { permissionsTo } from "../acl/operations.ts";
 export { Callers, hasExpired } from "./acl/callers.ts";
 export { admit, demandAll } from "../api/admit.ts";
 export { tokenOf } from "../api/local.ts";
-export { checkPermission, nodePermission, servicePermission } from "../api/local-access.ts";
+export { checkPermission, confirmingRemoval, nodePermission, servicePermission } from "../api/local-access.ts";
 export { tokenForRemote } from "../api/remote-datacenter.ts";
 
 // ACLs: rules and how they are compiled.

@@ -6,6 +6,7 @@ import type { Permission } from "../acl/authorizer.ts";
 import type { Caller } from "../acl/acl.ts";
 import { reservedFor } from "../catalog/model/check-ids.ts";
 import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../definitions/definitions.ts";
+import { failedWith } from "../types/errors.ts";
 import type { AgentApi } from "./agent.ts";
 import { type Permit, unknownId } from "./local.ts";
 import { permissionsForService } from "../acl/operations.ts";
@@ -24,6 +25,21 @@ export function permitFor(
   };
   permit();
   return config.acl.isEnabled ? permit : () => {};
+}
+
+/**
+ * Settles as `deregistration` does. A caller takes `not-found` for the success of its earlier
+ * attempt, so that error waits until the removal is on the disk and in the catalog.
+ */
+export function confirmingRemoval<Value>(
+  { local }: Holder,
+  { kind, id }: { readonly kind: "service" | "check"; readonly id: string },
+  deregistration: () => Promise<Value>,
+): Promise<Value> {
+  return deregistration().catch(async (error: unknown) => {
+    if (failedWith(error, "not-found")) await local.awaitRemoval(kind, id);
+    throw error;
+  });
 }
 
 /** Throws `not-found`. */

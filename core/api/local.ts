@@ -64,6 +64,10 @@ export type Permit = () => void;
 /**
  * The services and checks that were registered with this agent. The agent decides what is right,
  * and anti-entropy brings the catalog in line with it.
+ *
+ * A change resolves when it is on the disk and in the catalog. It does not fail for lack of a
+ * server: it resolves when sending has failed, or after 10 s, and the agent sends it later. If the
+ * disk fails, it rejects with `storage-failed`, and the message says whether it is in effect.
  */
 export interface LocalApi {
   readonly services: ReadonlyMap<string, LocalService>;
@@ -81,6 +85,11 @@ export interface LocalApi {
   deregisterService(id: string, permit?: Permit): Promise<void>;
   registerCheck(definition: CheckDefinition, permit?: Permit): Promise<void>;
   deregisterCheck(id: string, permit?: Permit): Promise<void>;
+  /**
+   * Resolves as an earlier deregistration of this ID would now, and at once if there was none. Call
+   * it before you report an ID as unknown to somebody who wants it removed.
+   */
+  awaitRemoval(kind: "service" | "check", id: string): Promise<void>;
   /** Rejects with `rejected` and the text `CheckID "x" does not have associated TTL`. */
   updateTtl(checkId: string, status: "passing" | "warning" | "critical", output: string): Promise<void>;
   /**

@@ -1,6 +1,7 @@
 /** The end of a repair's way: the agent that owns the service or the check. */
 import {
   checkPermission,
+  confirmingRemoval,
   foldedKey,
   keepFront,
   nodePermission,
@@ -42,14 +43,22 @@ const outputBytesMax = 16 * 1024;
 export async function repairHere(owner: Owner, repair: Repair, token: string): Promise<Repaired> {
   const { acl } = owner.rpc;
   const caller = await acl.resolve(token);
-  return carryOut(owner, repair, token, () => acl.demand(caller, permissionFor(owner, repair)));
+  return confirmed(owner, repair, () => carryOut(owner, repair, token, () => acl.demand(caller, permissionFor(owner, repair))));
 }
 
 /**
  * Carries out a repair that another agent has passed on, unless the configuration forbids it.
  * `isAllowed` is undefined if the request has no proof.
  */
-export async function repairForOthers(owner: Owner, repair: Repair, isAllowed: IsAllowed | undefined): Promise<Repaired> {
+export function repairForOthers(owner: Owner, repair: Repair, isAllowed: IsAllowed | undefined): Promise<Repaired> {
+  return confirmed(owner, repair, () => carryOutIfAllowed(owner, repair, isAllowed));
+}
+
+function confirmed({ agent }: Owner, { kind, id }: Repair, act: () => Promise<Repaired>): Promise<Repaired> {
+  return kind === "service/deregister" ? confirmingRemoval(agent, { kind: "service", id }, act) : act();
+}
+
+async function carryOutIfAllowed(owner: Owner, repair: Repair, isAllowed: IsAllowed | undefined): Promise<Repaired> {
   const { method, path } = ownRequest(repair);
   const refusal = refusalOf(owner.agent.config, repair);
   if (refusal !== undefined) throw refused(owner, refusal);

@@ -8,41 +8,68 @@
  * fails, all changes fail that are about the same service or check, because a later one may build
  * on an earlier one. The others go on.
  *
- * A change that has failed stays in memory unless it is undone, so its caller's next attempt may
- * find nothing left to do. Therefore the next group begins with the writes of the failed changes.
+ * A new registration that has failed is undone. Any other change stays in effect, because an agent
+ * with a full disk must still report a failing service, and its error says so. Its writes are kept.
+ * They are tried again every second, and by each change of the same service or check. So no later
+ * answer is a success while a restart could undo what that answer implies.
  */
 import type { CheckRecord } from "../../catalog/model/records.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../definitions/definitions.ts";
+import type { Clock, Logger, Timer } from "../../ports/mod.ts";
 import { mapConcurrently } from "../../time/map-concurrently.ts";
+import { AgentError, messageOf } from "../../types/errors.ts";
+import type { EpochMillis, Millis } from "../../types/ids.ts";
 import { checkKey, serviceKey } from "./local.ts";
 import type { Persisted } from "./persisted.ts";
 
 /** The changes of a group are made in one turn. */
 const groupSizeMax = 32;
 const openFilesMax = 32;
-/** Older failed changes are given up, so that a broken disk does not fill the memory. */
-const failedChangesMax = 256;
+const retryInterval: Millis = 1000;
+/** With this many unwritten services and checks, new ones are refused without asking the disk. */
+const unwrittenMax = 4096;
+
+const inEffect = "The change is in effect, but a restart may undo it. The agent writes it as soon as it can";
+const undone = "Nothing was registered";
 
 /** Makes a change in memory, and returns the function that answers its caller after the commit. */
 type Member = (files: FileChanges) => () => void;
 
+export interface GroupCommitOptions {
+  readonly persisted: Persisted | undefined;
+  readonly clock: Pick<Clock, "after">;
+  readonly logger: Logger;
+}
+
 export class GroupCommit {
-  readonly #persisted: Persisted | undefined;
+  readonly #options: GroupCommitOptions;
   /** The last group, until it begins. */
   #waiting: Member[] | undefined;
   /** Settles when the last group has ended. */
   #last: Promise<unknown> = Promise.resolve();
-  #failed: readonly Change[] = [];
+  /** By the key of each service and check. The one that was tried last comes last. */
+  readonly #unwritten = new Map<string, Unwritten>();
+  #failure: string | undefined;
+  #retry: Timer | undefined;
+  #stopped = false;
 
-  constructor(persisted: Persisted | undefined) {
-    this.#persisted = persisted;
+  constructor(options: GroupCommitOptions) {
+    this.#options = options;
   }
 
-  /** Resolves when the change is durable. If `change` throws, it must have changed nothing. */
+  /** The error of the disk, as long as it lacks a change that is in effect. */
+  get failure(): string | undefined {
+    return this.#failure;
+  }
+
+  /**
+   * Resolves when the change is durable, or rejects with `storage-failed`. If `change` throws, it
+   * must have changed nothing.
+   */
   add<Value>(change: (files: FileChanges) => Value): Promise<Value> {
     if (this.#waiting === undefined || this.#waiting.length === groupSizeMax) {
       const group: Member[] = [];
-      void this.#inTurn(() => this.#commit(group));
+      void this.#inTurn(() => this.#commitGroup(group));
       this.#waiting = group;
     }
     const group = this.#waiting;
@@ -51,7 +78,7 @@ export class GroupCommit {
         try {
           const outcome = files.begin();
           const value = change(files);
-          return () => (outcome.failure === undefined ? resolve(value) : reject(outcome.failure));
+          return () => (outcome.failure === undefined ? resolve(value) : reject(explained(outcome)));
         } catch (error) {
           return () => reject(error);
         }
@@ -59,16 +86,30 @@ export class GroupCommit {
     );
   }
 
-  /** For a change that has to wait in its middle. It is a group by itself. */
+  /**
+   * For loading, which has to wait in its middle, and so is a group by itself. A failed write is no
+   * error here, because loading only deletes files that the next start would ignore again.
+   */
   alone(change: (files: FileChanges) => Promise<void>): Promise<void> {
     this.#waiting = undefined;
     return this.#inTurn(async () => {
-      const files = new FileChanges(this.#failed);
-      const outcome = files.begin();
+      const files = new FileChanges(this.#unwritten);
+      files.begin();
       await change(files);
-      this.#failed = await files.commit(this.#persisted);
-      if (outcome.failure !== undefined) throw outcome.failure;
+      await this.#commit(files);
     });
+  }
+
+  /** Throws `storage-failed` if a broken disk has left too much in memory to add to it. */
+  admit(): void {
+    if (this.#unwritten.size >= unwrittenMax) throw explained({ failure: this.#failure, isUndone: true });
+  }
+
+  /** Resolves when all changes so far are written, or have failed once more. Never rejects. */
+  stop(): Promise<void> {
+    this.#stopped = true;
+    this.#retry?.cancel();
+    return this.#writeAgain(Number.POSITIVE_INFINITY);
   }
 
   #inTurn(act: () => Promise<void>): Promise<void> {
@@ -77,13 +118,46 @@ export class GroupCommit {
     return turn;
   }
 
-  async #commit(group: readonly Member[]): Promise<void> {
+  async #commitGroup(group: readonly Member[]): Promise<void> {
     if (this.#waiting === group) this.#waiting = undefined;
-    const files = new FileChanges(this.#failed);
+    const files = new FileChanges(this.#unwritten);
     const answers = group.map((member) => member(files));
-    this.#failed = await files.commit(this.#persisted);
+    await this.#commit(files);
     for (const answer of answers) answer();
   }
+
+  async #commit(files: FileChanges): Promise<void> {
+    const { persisted, logger } = this.#options;
+    if (persisted === undefined) return;
+    await files.commit(persisted);
+    const [oldest] = this.#unwritten.values();
+    const failure = oldest && messageOf(oldest.failure);
+    if (failure !== undefined && this.#failure === undefined)
+      logger.log("error", "Cannot write services and checks; their changes are in effect, and are written later", { error: failure });
+    if (failure === undefined && this.#failure !== undefined) logger.log("info", "All services and checks are written again");
+    this.#failure = failure;
+    this.#retryAfter(retryInterval);
+  }
+
+  #retryAfter(delay: Millis): void {
+    if (this.#stopped || this.#unwritten.size === 0) return;
+    this.#retry ??= this.#options.clock.after(delay, async () => {
+      const before = this.#unwritten.size;
+      await this.#writeAgain(openFilesMax);
+      this.#retry = undefined;
+      this.#retryAfter(this.#unwritten.size < before ? 0 : retryInterval);
+    });
+  }
+
+  #writeAgain(keysMax: number): Promise<void> {
+    return this.add((files) => {
+      for (const key of [...this.#unwritten.keys()].slice(0, keysMax)) files.resume(key);
+    });
+  }
+}
+
+function explained({ failure, isUndone }: Outcome): AgentError {
+  return new AgentError("storage-failed", { message: `${messageOf(failure)}. ${isUndone ? undone : inEffect}`, cause: failure });
 }
 
 /**
@@ -99,76 +173,97 @@ const stages = [
   "forgetCheck",
   "saveService",
   "saveSidecar",
+  "saveTtlState",
 ] as const;
 
+type Stage = (typeof stages)[number];
 type Write = (persisted: Persisted) => Promise<void>;
 
+interface Outcome {
+  /** The error that has kept the change from the disk. */
+  failure: unknown;
+  isUndone: boolean;
+}
+
 /** One change of a group. */
-interface Change {
+interface Change extends Outcome {
   /** The services and checks that it is about. */
   readonly keys: Set<string>;
-  /** Each adds one of its writes to a group. */
-  readonly steps: ((files: FileChanges) => void)[];
   readonly undos: ((files: FileChanges) => void)[];
-  /** The error that has kept it from the disk. */
-  failure: unknown;
+}
+
+/** What is left of changes that have failed together. It has one write for each stage and key. */
+interface Unwritten {
+  readonly keys: Set<string>;
+  readonly writes: (readonly [Stage, key: string, Write])[];
+  readonly failure: unknown;
 }
 
 /** The files that one group writes and deletes. */
 export class FileChanges {
   /** By stage, and then by the key of the service or check. */
-  readonly #writes: Partial<Record<(typeof stages)[number], Map<string, Write>>> = {};
+  readonly #writes: Partial<Record<Stage, Map<string, Write>>> = {};
   /** The latest comes first. */
   readonly #changes: Change[] = [];
+  readonly #unwritten: Map<string, Unwritten>;
 
-  /** Begins with the writes of changes that have failed before. */
-  constructor(failed: readonly Change[]) {
-    for (const { steps } of failed) {
-      this.begin();
-      for (const step of steps) step(this);
-    }
+  /** Takes from `unwritten` what it tries again, and adds what fails. */
+  constructor(unwritten: Map<string, Unwritten>) {
+    this.#unwritten = unwritten;
   }
 
-  /** Begins the change to which the next calls belong. Its failure is known after the commit. */
-  begin(): { readonly failure: unknown } {
-    const change: Change = { keys: new Set(), steps: [], undos: [], failure: undefined };
+  /** Begins the change to which the next calls belong. Its outcome is known after the commit. */
+  begin(): Readonly<Outcome> {
+    const change: Change = { keys: new Set(), undos: [], failure: undefined, isUndone: false };
     this.#changes.unshift(change);
     return change;
   }
 
   saveService(definition: ServiceDefinition, id: string): void {
-    this.#changes[0]?.steps.push((files) => files.saveService(definition, id));
-    this.#dropService(id);
-    this.#add(definition.isSidecar ? "saveSidecar" : "saveService", serviceKey(id), (persisted) =>
-      persisted.saveService(definition, id),
-    );
+    const key = this.dependOn(serviceKey(id));
+    this.#drop(key, "saveService", "saveSidecar");
+    this.#add(definition.isSidecar ? "saveSidecar" : "saveService", key, (persisted) => persisted.saveService(definition, id));
   }
 
   forgetService(id: string, isSidecar = false): void {
-    this.#changes[0]?.steps.push((files) => files.forgetService(id, isSidecar));
-    this.#dropService(id);
-    this.#add(isSidecar ? "forgetSidecar" : "forgetService", serviceKey(id), (persisted) => persisted.forgetService(id));
+    const key = this.dependOn(serviceKey(id));
+    this.#drop(key, "saveService", "saveSidecar");
+    this.#add(isSidecar ? "forgetSidecar" : "forgetService", key, (persisted) => persisted.forgetService(id));
   }
 
   saveCheck(definition: CheckDefinition, record: CheckRecord): void {
-    this.#changes[0]?.steps.push((files) => files.saveCheck(definition, record));
-    const key = checkKey(definition.id);
+    const key = this.dependOn(checkKey(definition.id));
+    if (record.serviceId !== "") this.dependOn(serviceKey(record.serviceId));
     // The new check must not inherit the TTL state of one that this group has removed.
     if (this.#writes.forgetCheck?.delete(key))
       this.#add("forgetTtlState", key, (persisted) => persisted.forgetTtlState(definition.id));
     this.#add("saveCheck", key, (persisted) => persisted.saveCheck(definition, record));
-    if (record.serviceId !== "") this.#changes[0]?.keys.add(serviceKey(record.serviceId));
   }
 
   forgetCheck(id: string): void {
-    this.#changes[0]?.steps.push((files) => files.forgetCheck(id));
-    this.#writes.saveCheck?.delete(checkKey(id));
-    this.#add("forgetCheck", checkKey(id), (persisted) => persisted.forgetCheck(id));
+    const key = this.dependOn(checkKey(id));
+    this.#drop(key, "saveCheck", "saveTtlState");
+    this.#add("forgetCheck", key, (persisted) => persisted.forgetCheck(id));
   }
 
-  /** The change finds the check as it should be, but an earlier change may not have written it. */
-  awaitCheck(id: string): void {
-    this.#changes[0]?.keys.add(checkKey(id));
+  saveTtlState(id: string, status: string, output: string, expires: EpochMillis): void {
+    this.#add("saveTtlState", this.dependOn(checkKey(id)), (persisted) => persisted.saveTtlState(id, status, output, expires));
+  }
+
+  /** The change fails unless all earlier changes of this service or check are written. */
+  dependOn(key: string): string {
+    this.resume(key);
+    this.#changes[0]?.keys.add(key);
+    return key;
+  }
+
+  /** Takes over the writes that have failed together with one of this service or check. */
+  resume(key: string): void {
+    const { keys, writes = [] } = this.#unwritten.get(key) ?? {};
+    if (keys === undefined) return;
+    for (const other of keys) this.#unwritten.delete(other);
+    for (const write of writes) this.#add(...write);
+    this.#changes.push({ keys, undos: [], failure: undefined, isUndone: false });
   }
 
   /** `undo` takes the change back if it fails. The latest change is taken back first. */
@@ -176,47 +271,59 @@ export class FileChanges {
     this.#changes[0]?.undos.unshift(undo);
   }
 
-  /**
-   * Does not reject if a write fails. The changes that need it get its error. Resolves with those
-   * whose writes are still to be made, in their order.
-   */
-  async commit(persisted: Persisted | undefined): Promise<readonly Change[]> {
-    if (persisted === undefined) return [];
-    const failed = new Set<string>();
-    const attempt = async ([key, write]: readonly [string, Write]): Promise<void> => {
-      if (!failed.has(key)) await write(persisted).catch((error: unknown) => this.#fail(key, error, failed));
-    };
+  /** Does not reject if a write fails. The changes that need it get its error. */
+  async commit(persisted: Persisted): Promise<void> {
+    const failed = new Map<string, Unwritten>();
     for (const stage of stages) {
       const writes = this.#writes[stage];
-      if (writes !== undefined) await mapConcurrently([...writes], openFilesMax, attempt);
+      if (writes === undefined) continue;
+      await mapConcurrently([...writes], openFilesMax, async ([key, write]) => {
+        if (failed.has(key)) return;
+        await write(persisted).then(
+          () => writes.delete(key),
+          (failure: unknown) => this.#fail(key, { keys: new Set(), writes: [], failure }, failed),
+        );
+      });
     }
-    const unwritten = this.#changes.filter(({ failure, steps }) => failure !== undefined && steps.length > 0);
-    const undos = unwritten.flatMap((change) => change.undos);
-    const kept = unwritten.slice(0, failedChangesMax).reverse();
-    if (undos.length === 0) return kept;
-    const undone = new FileChanges(kept);
-    undone.begin();
-    for (const undo of undos) undo(undone);
-    return undone.commit(persisted);
+    if (failed.size === 0) return;
+    for (const stage of stages) for (const [key, write] of this.#writes[stage] ?? []) failed.get(key)?.writes.push([stage, key, write]);
+    for (const [key, unwritten] of failed) this.#unwritten.set(key, unwritten);
+    await this.#undo(persisted);
   }
 
-  /** Fails the changes about `key`, and so those about anything else that they are about. */
-  #fail(key: string, error: unknown, failed: Set<string>): void {
-    failed.add(key);
-    for (const change of this.#changes) {
-      if (change.failure !== undefined || !change.keys.has(key)) continue;
-      change.failure = error;
-      for (const other of change.keys) if (!failed.has(other)) this.#fail(other, error, failed);
+  async #undo(persisted: Persisted): Promise<void> {
+    const failed = this.#changes.filter(({ failure }) => failure !== undefined);
+    const files = new FileChanges(this.#unwritten);
+    const removed = new Set<string>();
+    for (const undo of failed.flatMap((change) => change.undos)) {
+      files.begin();
+      undo(files);
+      for (const key of files.#changes[0]?.keys ?? []) removed.add(key);
+    }
+    // This includes the changes that have built on an undone one.
+    for (const change of failed) change.isUndone = [...change.keys].some((key) => removed.has(key));
+    await files.commit(persisted);
+  }
+
+  /** Fails the changes about `first`, and so those about anything else that they are about. */
+  #fail(first: string, unwritten: Unwritten, failed: Map<string, Unwritten>): void {
+    if (failed.has(first)) return;
+    // A set's iterator also visits what is added meanwhile.
+    for (const key of unwritten.keys.add(first)) {
+      failed.set(key, unwritten);
+      for (const change of this.#changes) {
+        if (change.failure !== undefined || !change.keys.has(key)) continue;
+        change.failure = unwritten.failure;
+        for (const other of change.keys) unwritten.keys.add(other);
+      }
     }
   }
 
-  #add(stage: (typeof stages)[number], key: string, write: Write): void {
+  #add(stage: Stage, key: string, write: Write): void {
     this.#writes[stage] = (this.#writes[stage] ?? new Map<string, Write>()).set(key, write);
-    this.#changes[0]?.keys.add(key);
   }
 
-  #dropService(id: string): void {
-    this.#writes.saveService?.delete(serviceKey(id));
-    this.#writes.saveSidecar?.delete(serviceKey(id));
+  #drop(key: string, ...dropped: readonly Stage[]): void {
+    for (const stage of dropped) this.#writes[stage]?.delete(key);
   }
 }

@@ -14,7 +14,7 @@ import type { Clock, Crypto, FileStore, Logger } from "../../ports/mod.ts";
 import { Turns } from "../../time/turns.ts";
 import { type Bytes, strictText, toHex, utf8 } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
-import type { Millis } from "../../types/ids.ts";
+import type { EpochMillis } from "../../types/ids.ts";
 import { isObject, type Json, type JsonObject } from "../../types/json.ts";
 import {
   checkFile,
@@ -45,8 +45,7 @@ export interface Persisted {
   /** Forgets the check and its TTL state. */
   forgetCheck(id: string): Promise<void>;
   forgetTtlState(checkId: string): Promise<void>;
-  /** Logs a failure, and never rejects. */
-  saveTtlState(checkId: string, status: string, output: string, ttl: Millis): Promise<void>;
+  saveTtlState(checkId: string, status: string, output: string, expires: EpochMillis): Promise<void>;
 }
 
 export interface PersistedOptions {
@@ -57,20 +56,11 @@ export interface PersistedOptions {
 }
 
 export function createPersisted(options: PersistedOptions): Persisted {
-  const { clock, logger } = options;
+  const { logger } = options;
   const services = new Folder(options, "services");
   const configs = new Folder(options, "services/configs");
   const checks = new Folder(options, "checks");
   const states = new Folder(options, "checks/state");
-  /** The checks that may have a file in `states`. Most are no TTL checks, and have none. */
-  const withState = new Set<string>();
-  const forgetTtlState = async (id: string): Promise<void> => {
-    if (!withState.delete(id)) return;
-    await states.delete(id).catch((error: unknown) => {
-      withState.add(id);
-      throw error;
-    });
-  };
   return {
     defaults: async () => [...(await configs.readAll(readDefaultsFile, defaultsFile)).values()],
     saveDefaults: (id, defaults) =>
@@ -79,28 +69,17 @@ export function createPersisted(options: PersistedOptions): Persisted {
       ),
     services: async () => [...(await services.readAll(readServiceFile, serviceFile)).values()],
     checks: async (recordOf) => [...(await checks.readAll(readCheckFile, (check) => checkFile(check, recordOf(check)))).values()],
-    async ttlStates() {
-      const found = await states.readAll(readTtlStateFile);
-      for (const id of found.keys()) withState.add(id);
-      return found;
-    },
+    ttlStates: () => states.readAll(readTtlStateFile),
     saveService: (definition, id) => services.put(id, serviceFile({ ...definition, id })),
     forgetService: (id) => services.delete(id),
     saveCheck: (definition, record) => checks.put(definition.id, checkFile(definition, record)),
     async forgetCheck(id) {
       // After a crash, a later check with this ID would inherit a state that was left behind.
-      await forgetTtlState(id);
+      await states.delete(id);
       await checks.delete(id);
     },
-    forgetTtlState,
-    saveTtlState(checkId, status, output, ttl) {
-      withState.add(checkId);
-      return states
-        .put(checkId, ttlStateFile(checkId, status, output, clock.wall() + ttl))
-        .catch((error: unknown) =>
-          logger.log("error", "failed persisting state for check", { check: checkId, error: messageOf(error) }),
-        );
-    },
+    forgetTtlState: (id) => states.delete(id),
+    saveTtlState: (checkId, status, output, expires) => states.put(checkId, ttlStateFile(checkId, status, output, expires)),
   };
 }
 
@@ -109,6 +88,11 @@ class Folder {
   readonly #path: string;
   /** By ID, the files that could not be renamed, as on a full disk. */
   readonly #misnamed = new Map<string, string>();
+  /**
+   * The files that may exist. Others need no deletion, which a read-only disk would refuse.
+   * Undefined until the folder is read.
+   */
+  #names: Set<string> | undefined;
 
   constructor(options: PersistedOptions, path: string) {
     this.#options = options;
@@ -116,12 +100,28 @@ class Folder {
   }
 
   put(id: string, content: JsonObject): Promise<void> {
-    return this.#options.files.put(this.#nameOf(id), utf8(JSON.stringify(content)));
+    return this.#put(this.#nameOf(id), utf8(JSON.stringify(content)));
+  }
+
+  async #put(name: string, content: Bytes): Promise<void> {
+    const { files } = this.#options;
+    const isNew = this.#names?.has(name) === false;
+    this.#names?.add(name);
+    try {
+      await files.put(name, content);
+    } catch (error) {
+      // If only the sync has failed, the file is there.
+      if (isNew && (await files.get(name).catch(() => content)) === undefined) this.#names?.delete(name);
+      throw error;
+    }
   }
 
   async delete(id: string): Promise<void> {
     await this.#deleteMisnamed(id);
-    await this.#options.files.delete(this.#nameOf(id));
+    const name = this.#nameOf(id);
+    if (this.#names?.has(name) === false) return;
+    await this.#options.files.delete(name);
+    this.#names?.delete(name);
   }
 
   /** Returns the items by ID. Renames files, and converts outdated ones with `write`. */
@@ -133,6 +133,7 @@ class Folder {
     const turns = new Turns(clock);
     const items = new Map<string, Item>();
     const names = (await files.list(`${this.#path}/`)).filter((name) => !name.includes("/", this.#path.length + 1));
+    this.#names = new Set(names);
     // If an ID has two files, that by MD5 is the newer one, and it has the shorter name.
     for (const name of names.sort((left, right) => left.length - right.length)) {
       if (name.endsWith("tmp")) {
@@ -158,9 +159,9 @@ class Folder {
 
   /** Never rejects, because an agent with a full disk must still start. */
   async #convert(id: string, content: Bytes | undefined): Promise<void> {
-    const { files, logger } = this.#options;
+    const { logger } = this.#options;
     try {
-      if (content !== undefined) await files.put(this.#nameOf(id), content);
+      if (content !== undefined) await this.#put(this.#nameOf(id), content);
       await this.#deleteMisnamed(id);
     } catch (error) {
       logger.log("warn", "Failed converting a persisted registration; the next start tries again", {

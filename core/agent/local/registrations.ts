@@ -31,6 +31,7 @@ import type { KeptTtlState } from "./file-formats.ts";
 import { type FileChanges, GroupCommit } from "./group-commit.ts";
 import type { Persisted } from "./persisted.ts";
 import { shownDefinition, withBareUrls } from "./shown-definition.ts";
+import { TtlStates } from "./ttl-states.ts";
 import { keepFront } from "../checks/output.ts";
 
 /** The web UI polls the runs of a check through gossip datagrams, so the answer has to be small. */
@@ -63,14 +64,17 @@ export class Registrations implements LocalApi {
   /** The IDs of the services that a `sidecar_service` has defined. */
   readonly #sidecars = new Set<string>();
   readonly #commits: GroupCommit;
-  /** For each TTL check, the first write of the status that it has now. */
-  readonly #statusWrites = new Map<string, { readonly status: string; readonly written: Promise<void> | undefined }>();
+  readonly #ttlStates: TtlStates;
+  /** False while the states are loaded. To write them again would prolong them at each restart. */
+  #savesTtlStates: boolean;
   #runner: ChecksDriver | undefined;
 
   constructor(options: RegistrationsOptions) {
     this.#options = options;
     this.#state = options.state;
-    this.#commits = new GroupCommit(options.persisted);
+    this.#commits = new GroupCommit(options);
+    this.#ttlStates = new TtlStates(this.#commits);
+    this.#savesTtlStates = options.persisted !== undefined;
   }
 
   get services(): ReadonlyMap<string, LocalService> {
@@ -83,6 +87,11 @@ export class Registrations implements LocalApi {
 
   get version(): number {
     return this.#state.version;
+  }
+
+  /** The error of the disk, as long as it lacks a change that is in effect. */
+  get writeFailure(): string | undefined {
+    return this.#commits.failure;
   }
 
   follow(follower: () => void): () => void {
@@ -99,37 +108,64 @@ export class Registrations implements LocalApi {
   ): Promise<void> {
     refuseIf(validateServiceDefinition(given));
     const replacesChecks = options.replaceExistingChecks === true;
-    const ids = await this.#change((files) => this.#registerService(files, given, replacesChecks), options.permit);
-    if (given.kind !== "" || given.sidecar !== undefined) await this.#options.central?.settled();
-    const checks = ids.flatMap((id) => this.#state.checksOf(id));
-    if (replacesChecks)
-      for (const entry of this.#state.removedChecks.values())
-        if (entry && ids.includes(entry.check.serviceId)) checks.push(entry);
-    await this.#options.sent?.([...ids.map(serviceKey), ...checks.map(({ check }) => checkKey(check.checkId))]);
+    let ids: readonly string[] = [];
+    const register = (files: FileChanges): void => {
+      ids = this.#registerService(files, given, replacesChecks);
+    };
+    await this.#change(register, options.permit, async () => {
+      if (given.kind !== "" || given.sidecar !== undefined) await this.#options.central?.settled();
+      const checks = ids.flatMap((id) => this.#state.checksOf(id));
+      const removed = replacesChecks ? this.#state.removedChecks.values() : [];
+      for (const entry of removed) if (entry !== undefined && ids.includes(entry.check.serviceId)) checks.push(entry);
+      await this.#sent(...ids.map(serviceKey), ...checks.map(({ check }) => checkKey(check.checkId)));
+    });
   }
 
-  async deregisterService(id: string, permit?: Permit): Promise<void> {
-    await this.#change((files) => this.#deregisterService(files, id), permit);
-    await this.#options.sent?.([serviceKey(id), serviceKey(sidecarName(id))]);
+  deregisterService(id: string, permit?: Permit): Promise<void> {
+    const sent = () => this.#sent(serviceKey(id), serviceKey(sidecarName(id)));
+    return this.#change((files) => this.#deregisterService(files, id), permit, sent);
   }
 
   async registerCheck(given: CheckDefinition, permit?: Permit): Promise<void> {
     refuseIf(validateCheckDefinition(given));
-    await this.#change((files) => this.#registerCheck(files, given), permit);
-    await this.#options.sent?.([checkKey(idOf(given))]);
+    const sent = () => this.#sent(checkKey(idOf(given)));
+    return this.#change((files) => this.#registerCheck(files, given), permit, sent);
   }
 
-  async deregisterCheck(id: string, permit?: Permit): Promise<void> {
-    await this.#change((files) => this.#deregisterCheck(files, id), permit);
-    await this.#options.sent?.([checkKey(id)]);
+  deregisterCheck(id: string, permit?: Permit): Promise<void> {
+    const sent = () => this.#sent(checkKey(id));
+    return this.#change((files) => this.#deregisterCheck(files, id), permit, sent);
   }
 
-  #change<Value>(act: (files: FileChanges) => Value, permit?: Permit): Promise<Value> {
-    return this.#commits.add((files) => {
-      requireWritable(this.#options.config());
-      permit?.();
-      return act(files);
-    });
+  async awaitRemoval(kind: "service" | "check", id: string): Promise<void> {
+    const keys = kind === "service" ? [serviceKey(id), serviceKey(sidecarName(id))] : [checkKey(id)];
+    await this.#commits.add((files) => files.dependOn(keys[0] as string));
+    await this.#sent(...keys);
+  }
+
+  /** Waits for `sent` also if the disk has failed, because the catalog gets the change anyway. */
+  async #change<Value>(act: (files: FileChanges) => Value, permit: Permit | undefined, sent: () => Promise<void>): Promise<Value> {
+    let isMade = false;
+    try {
+      return await this.#commits.add((files) => {
+        requireWritable(this.#options.config());
+        permit?.();
+        const value = act(files);
+        isMade = true;
+        return value;
+      });
+    } finally {
+      if (isMade) await sent();
+    }
+  }
+
+  async #sent(...keys: readonly string[]): Promise<void> {
+    await this.#options.sent?.(keys);
+  }
+
+  #admit(bytes: number): void {
+    this.#options.admit?.(bytes);
+    this.#commits.admit();
   }
 
   /** Returns the IDs of the service and its sidecar. */
@@ -138,7 +174,7 @@ export class Registrations implements LocalApi {
     const sidecar = this.#acceptSidecar(accepted, { services: this.#state.services, earlier: new Map() });
     const isNew = !this.#state.services.has(accepted.fields.id);
     const services = sidecar === undefined ? [accepted] : [accepted, sidecar];
-    if (services.some((service) => this.#addsData(service))) this.#options.admit?.(sizeOf(given));
+    if (services.some((service) => this.#addsData(service))) this.#admit(sizeOf(given));
     // The client is told that it failed, and the next start would not find the service.
     if (isNew) files.onFailure((undone) => this.#deregisterService(undone, accepted.fields.id));
     for (const service of services) this.#addAndPersist(files, service, replacesChecks);
@@ -205,7 +241,7 @@ export class Registrations implements LocalApi {
   #registerCheck(files: FileChanges, given: CheckDefinition): void {
     const definition = this.#acceptCheck(given, "remote", this.#state.services);
     const isNew = !this.#state.checks.has(definition.id);
-    if (isNew) this.#options.admit?.(sizeOf(definition));
+    if (isNew) this.#admit(sizeOf(definition));
     this.#addCheck(definition);
     if (isNew) files.onFailure((undone) => this.#deregisterCheck(undone, definition.id));
     this.#saveCheck(files, definition);
@@ -241,7 +277,7 @@ export class Registrations implements LocalApi {
     this.#runner?.remove(id);
     this.#deferred.get(id)?.cancel();
     this.#deferred.delete(id);
-    this.#statusWrites.delete(id);
+    this.#ttlStates.forget(id);
     this.#state.removeCheck(id);
   }
 
@@ -250,9 +286,7 @@ export class Registrations implements LocalApi {
       refuseIf(`Invalid check status: '${status}'. Give passing, warning or critical`);
     if (this.#runner?.updateTtl(checkId, status, output) !== true)
       throw rejected(`CheckID ${JSON.stringify(checkId)} does not have associated TTL`);
-    // Otherwise a crash could bring the old status back. A lost heartbeat only ends the TTL sooner.
-    await this.#statusWrites.get(checkId)?.written;
-    await this.#options.sent?.([checkKey(checkId)]);
+    await this.#ttlStates.written(checkId).finally(() => this.#sent(checkKey(checkId)));
   }
 
   checkRuns(checkId: string): CheckRuns {
@@ -275,10 +309,9 @@ export class Registrations implements LocalApi {
     return { ...this.checkRuns(checkId), output: this.#options.config().discardCheckOutput ? "" : withBareUrls(output) };
   }
 
-  async setServiceMaintenance(id: string, enable: boolean, reason: string, token = "", permit?: Permit): Promise<boolean> {
-    const exists = await this.#change((files) => this.#setServiceMaintenance(files, id, enable, reason, token), permit);
-    await this.#options.sent?.([checkKey(serviceMaintenanceId(id))]);
-    return exists;
+  setServiceMaintenance(id: string, enable: boolean, reason: string, token = "", permit?: Permit): Promise<boolean> {
+    const sent = () => this.#sent(checkKey(serviceMaintenanceId(id)));
+    return this.#change((files) => this.#setServiceMaintenance(files, id, enable, reason, token), permit, sent);
   }
 
   #setServiceMaintenance(files: FileChanges, id: string, enable: boolean, reason: string, token: string): boolean {
@@ -293,11 +326,11 @@ export class Registrations implements LocalApi {
     return true;
   }
 
-  async setNodeMaintenance(enable: boolean, reason: string, token = ""): Promise<void> {
+  setNodeMaintenance(enable: boolean, reason: string, token = ""): Promise<void> {
     const notes = reason === "" ? nodeMaintenanceReason : reason;
     const check = { ...maintenanceCheck, checkId: nodeMaintenanceId, name: "Node Maintenance Mode", notes, serviceId: "" };
-    await this.#change((files) => this.#setMaintenance(files, enable, check, token));
-    await this.#options.sent?.([checkKey(nodeMaintenanceId)]);
+    const sent = () => this.#sent(checkKey(nodeMaintenanceId));
+    return this.#change((files) => this.#setMaintenance(files, enable, check, token), undefined, sent);
   }
 
   /**
@@ -326,9 +359,7 @@ export class Registrations implements LocalApi {
       this.#deferred.delete(checkId);
     }
     const ttl = this.#runner?.definitionOf(checkId)?.ttl ?? 0;
-    if (ttl <= 0) return;
-    const written = this.#options.persisted?.saveTtlState(checkId, status, output, ttl);
-    if (this.#statusWrites.get(checkId)?.status !== status) this.#statusWrites.set(checkId, { status, written });
+    if (ttl > 0 && this.#savesTtlStates) this.#ttlStates.save(checkId, { status, output, expires: this.#options.clock.wall() + ttl });
   }
 
   /**
@@ -340,7 +371,8 @@ export class Registrations implements LocalApi {
       service: serviceId,
       check: checkId,
     });
-    await this.#commits.add((files) => this.#deregisterService(files, serviceId));
+    // A failed write is logged and tried again.
+    await this.#commits.add((files) => this.#deregisterService(files, serviceId)).catch(() => undefined);
   }
 
   /**
@@ -356,7 +388,9 @@ export class Registrations implements LocalApi {
       const ttlStates = (await persisted?.ttlStates()) ?? [];
       const obsolete = this.#applyFiles(this.#acceptFiles(""));
       for (const check of checks) this.#loadKeptCheck(check, obsolete);
+      this.#savesTtlStates = false;
       for (const [id, state] of ttlStates) this.#loadTtlState(id, state);
+      this.#savesTtlStates = persisted !== undefined;
       forget(files, obsolete);
       this.#runner?.resume();
     });
@@ -371,10 +405,12 @@ export class Registrations implements LocalApi {
     return this.#commits.alone(async (files) => forget(files, this.#applyFiles(this.#acceptFiles("Failed reloading "))));
   }
 
-  stop(): void {
+  /** Ends all checks at once. Resolves when the disk has all changes, or has refused them again. */
+  stop(): Promise<void> {
     for (const timer of this.#deferred.values()) timer.cancel();
     this.#deferred.clear();
     this.#runner?.stop();
+    return this.#commits.stop();
   }
 
   /** Validates the files' definitions without applying them. `task` prefixes error messages. */
@@ -494,7 +530,7 @@ export class Registrations implements LocalApi {
 
   #setMaintenance(files: FileChanges, enable: boolean, check: CheckFields, token: string): void {
     const known = this.#state.checks.has(check.checkId);
-    if (enable === known) files.awaitCheck(check.checkId);
+    if (enable === known) files.dependOn(checkKey(check.checkId));
     else if (enable) {
       this.#state.setCheck(check, token);
       this.#options.logger.log(

@@ -3,6 +3,7 @@ import type { Permission } from "../../../core/acl/authorizer.ts";
 import type { Permit } from "../../../core/api/local.ts";
 import {
   checkPermission,
+  confirmingRemoval,
   nodePermission,
   permissionsToRegisterCheck,
   permissionsToRegisterService,
@@ -46,8 +47,10 @@ export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
       if (request.rest === "") throw rejected("ServiceID missing");
       // Clients of Consul 1.8 clean up without looking. With ACLs, they get an error there, too.
       if (!agent.config.acl.isEnabled && !local.services.has(request.rest)) return local.deregisterService(request.rest);
-      const permit = await demand(context, request, () => [servicePermission(agent, "write", request.rest)]);
-      await local.deregisterService(request.rest, permit);
+      await confirmingRemoval(agent, { kind: "service", id: request.rest }, async () => {
+        const permit = await demand(context, request, () => [servicePermission(agent, "write", request.rest)]);
+        await local.deregisterService(request.rest, permit);
+      });
     }),
     put("service/maintenance/", (request) => serviceMaintenance(context, request)),
     put("maintenance", async (request) => {
@@ -59,7 +62,9 @@ export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
     put("check/deregister/", async (request) => {
       refuseNamespace(request);
       if (request.rest === "") throw rejected("CheckID missing");
-      await local.deregisterCheck(request.rest, await demandCheck(context, request));
+      await confirmingRemoval(agent, { kind: "check", id: request.rest }, async () =>
+        local.deregisterCheck(request.rest, await demandCheck(context, request)),
+      );
     }),
     ...(["pass", "warn", "fail"] as const).map((verb) =>
       put(`check/${verb}/`, async (request) => {
