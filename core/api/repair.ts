@@ -34,7 +34,7 @@ export interface Repaired {
 
 export interface RepairApi {
   /**
-   * Resolves when the owner has made the change; the catalog follows a moment later. Rejects with
+   * Resolves when the owner has made the change and has sent it to the catalog. Rejects with
    * `not-found`, with `permission-denied` if the owner refuses, with `not-supported` if it is an
    * original Consul, with `rejected` if it is not alive, and with `timeout` if it does not answer.
    */

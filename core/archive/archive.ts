@@ -58,8 +58,6 @@ export interface ArchivesOptions {
   readonly clock: Clock;
   readonly crypto: Crypto;
   readonly logger: Logger;
-  /** Called after this server has carried out a restore. */
-  readonly onRestored: () => void;
 }
 
 interface ArchiveRestore {
@@ -131,7 +129,7 @@ export class Archives {
   async restore(source: ArchiveSource, { partial, onlyIfNew = false }: ArchiveRestore): Promise<void> {
     if (this.#restoring !== undefined)
       throw new AgentError("rate-limited", { message: "Cannot restore a snapshot: another is being restored" });
-    const { clock, logger, crypto, onRestored } = this.#options;
+    const { clock, logger, crypto } = this.#options;
     const archive = () => piecesInTurns(clock, source());
     const id = uuid(crypto);
     this.#restoring = id;
@@ -151,7 +149,6 @@ export class Archives {
     } finally {
       this.#restoring = undefined;
     }
-    onRestored();
   }
 
   /**

@@ -33,6 +33,7 @@ const keptCodes: readonly ErrorCode[] = [
   "too-large",
   "not-supported",
   "timeout",
+  "storage-failed",
 ];
 
 export function repairMethod(carryOut: (repair: Repair, token: string) => Promise<Repaired>): RpcMethod {

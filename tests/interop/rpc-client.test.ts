@@ -302,7 +302,7 @@ describe("our client agent's store over a real Consul server", { skip }, () => {
     try {
       await assert.rejects(store.read({ kind: "nodes" }, anyhow), { message: "No known Consul servers" });
       const heard = { onMember: () => {}, onUserEvent: () => {}, onLeader: () => {} };
-      await cluster.start({ ...heard, onNewLeader: () => sync.syncFull() });
+      await cluster.start({ ...heard, onFullSyncNeeded: () => sync.syncFull() });
       assert.equal(await cluster.api.join([lan], "lan"), 1);
       await eventually("we know who leads", () => cluster.api.leader() === address, tell);
       await eventually(

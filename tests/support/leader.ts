@@ -43,7 +43,7 @@ export function createLeader({ clock, catalog, write, members = () => [], announ
     config: { datacenter: "dc1", nodeName: "s1" },
     currentConfig: () => ({ autopilot: settings, retention: defaultRetention }),
     raft: { write, lastTerm: 1 },
-    members: { members, announceLeader },
+    members: { members, announceLeader, announceRestore: () => {} },
     identities: { objection: () => undefined },
   };
   const sessions = new Sessions(given);

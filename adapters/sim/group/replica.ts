@@ -55,7 +55,7 @@ const autopilotSettings: AgentConfig["autopilot"] = {
 const idle = { start() {}, look() {}, stop() {} };
 /** The leader routines without gossip: the simulator itself changes the members of the group. */
 const withoutGossip = {
-  members: { members: () => [], announceLeader() {} },
+  members: { members: () => [], announceLeader() {}, announceRestore() {} },
   identities: { objection: () => undefined },
   autopilot: idle,
   health: idle,

@@ -108,7 +108,7 @@ export class Client implements Role {
 
   async start(): Promise<void> {
     const { onMember, onUserEvent, onLeaderChanged, onFullSyncNeeded } = this.#options;
-    await this.#cluster.start({ onMember, onUserEvent, onLeader: onLeaderChanged, onNewLeader: onFullSyncNeeded });
+    await this.#cluster.start({ onMember, onUserEvent, onLeader: onLeaderChanged, onFullSyncNeeded });
   }
 
   /** Returns undefined, because nothing depends on a client. */

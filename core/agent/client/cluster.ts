@@ -3,7 +3,7 @@
  * servers.
  *
  *   gossip ──members──► servers of this datacenter ──► ClientServers
- *          ──new leader──► the catalog may lack what was written last: compare
+ *          ──new leader, restore──► the catalog may lack what was written last: compare
  *
  * Only servers know the leader and the datacenters. The client asks them now and then, and answers
  * with what they said last.
@@ -39,10 +39,10 @@ export interface ClientClusterEvents {
   /** Called when the leader changes. `leader` is its "ip:port", or undefined if there is none. */
   readonly onLeader: (leader: string | undefined) => void;
   /**
-   * Called when another server leads, and when the first server appears. The catalog may then lack
-   * the last writes.
+   * Called when another server leads, when the first server appears, and after a restore. The
+   * catalog may then lack the last writes.
    */
-  readonly onNewLeader: () => void;
+  readonly onFullSyncNeeded: () => void;
 }
 
 /** How long an agent that comes back waits for the members that it knew. */
@@ -94,8 +94,9 @@ export class ClientCluster {
       onMember: (member) => this.#onMember(member),
       onWanMember: () => {}, // clients are in no WAN pool
       onUserEvent: events.onUserEvent,
+      onRestored: events.onFullSyncNeeded,
       onNewLeader: () => {
-        events.onNewLeader();
+        events.onFullSyncNeeded();
         this.#refreshNow();
       },
     });
@@ -156,7 +157,7 @@ export class ClientCluster {
     const first = alive.length > 0 && this.#serverCount === 0;
     this.#serverCount = alive.length;
     if (first) {
-      this.#events?.onNewLeader();
+      this.#events?.onFullSyncNeeded();
       this.#refreshNow();
     }
   }

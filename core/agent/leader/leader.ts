@@ -54,7 +54,7 @@ export interface LeaderOptions {
   readonly currentConfig: () => Pick<AgentConfig, "autopilot" | "retention">;
   readonly catalog: Catalog;
   readonly raft: Pick<LeaderRaft, "write" | "lastTerm">;
-  readonly members: Pick<Members, "members" | "announceLeader">;
+  readonly members: Pick<Members, "members" | "announceLeader" | "announceRestore">;
   readonly identities: Pick<Identities, "objection">;
   /** Those of the plugins, which are set up after this object is made. */
   readonly routines: () => readonly LeaderRoutine[];
@@ -282,11 +282,12 @@ export class Leader {
 
   /**
    * Called when the whole state was replaced. The time of each session restarts, and all members
-   * are compared again.
+   * are compared again. The agents send what has changed since the snapshot.
    */
   #startAfresh(): void {
-    const { logger } = this.#options;
+    const { logger, members } = this.#options;
     this.#tendState();
+    members.announceRestore();
     this.#initialize().catch((error: unknown) =>
       logger.log("warn", "failed to write the autopilot's settings", { error: messageOf(error) }),
     );

@@ -5,7 +5,7 @@
  *   idle ──change──► push what is out of sync          (at once, several changes in one turn together)
  *   idle ──every 60 s + a random stagger of up to 60 s × f──► compare everything, then push
  *   failed ──15 s + a random stagger of up to 15 s × f──► compare everything again
- *   a server or a leader appeared ──up to 3 s × (f − 1)──► compare everything
+ *   a server or a leader appeared, or a snapshot was restored ──up to 3 s × (f − 1)──► compare everything
  *
  * f is 1 up to 128 nodes, then ceil(log2 n − 7) + 1, so large clusters sync more slowly (Consul
  * 1.8, agent/ae). While registrations are being read again, nothing is sent, because a definition
@@ -45,6 +45,11 @@ const retryInterval: Millis = 15_000;
  * time.
  */
 const newsStagger: Millis = 3000;
+/**
+ * Every member can forge such news. After this many in a row, an agent compares at most once in
+ * `newsStagger` × f.
+ */
+const newsBurstMax = 5;
 const nodesWithoutScaling = 128;
 const callsMax = 8;
 /** The checks of one command: about 70 with short outputs. Far below the limit of a Raft entry. */
@@ -104,6 +109,10 @@ export class AntiEntropy {
   /** False after `stop`, and while a start takes long. */
   #mayWait = true;
   #pauses = 0;
+  /** True from a call of `syncFull` until the next comparison begins. */
+  #hasNews = false;
+  /** The earliest time for the comparison that the last news asked for. */
+  #newsAt: Millis = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
   #timerAt: Millis = Number.POSITIVE_INFINITY;
   #idle: (() => void)[] = [];
@@ -123,16 +132,22 @@ export class AntiEntropy {
     this.#want(true);
   }
 
-  /** Compares everything soon. Called when a server or a leader has appeared. */
+  /** Compares everything soon. Called when the catalog may have lost something. */
   syncFull(): void {
     if (this.#stopped) return;
     this.#nodeInSync = false;
     this.#accepted = new WeakSet();
     this.#waiters.isOutage = false;
-    const { random } = this.#options;
-    const stagger = newsStagger * (this.#scale() - 1);
-    if (stagger === 0) this.#want(true);
-    else this.#armFor(between(random, 0, stagger));
+    // The earliest of many random delays would be about the same at all agents.
+    if (this.#hasNews) return;
+    this.#hasNews = true;
+    const { random, clock } = this.#options;
+    const [now, interval] = [clock.monotonic(), newsStagger * this.#scale()];
+    this.#newsAt = Math.max(this.#newsAt + interval, now - (newsBurstMax - 1) * interval);
+    const stagger = interval === newsStagger ? 0 : between(random, 0, interval - newsStagger);
+    const delay = Math.max(0, this.#newsAt - now) + stagger;
+    if (delay === 0) this.#want(true);
+    else this.#armFor(delay);
   }
 
   /** Sends nothing while `act` replaces the registrations. Then compares everything. */
@@ -192,6 +207,7 @@ export class AntiEntropy {
     while (!this.#stopped && this.#pauses === 0 && (this.#wantsFull || this.#wantsChanges)) {
       const full = this.#wantsFull;
       const { latest } = this.#waiters;
+      if (full) this.#hasNews = false;
       this.#wantsFull = false;
       this.#wantsChanges = false;
       try {

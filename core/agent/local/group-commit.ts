@@ -133,7 +133,9 @@ export class GroupCommit {
     const [oldest] = this.#unwritten.values();
     const failure = oldest && messageOf(oldest.failure);
     if (failure !== undefined && this.#failure === undefined)
-      logger.log("error", "Cannot write services and checks; their changes are in effect, and are written later", { error: failure });
+      logger.log("error", "Cannot write services and checks; their changes are in effect, and are written later", {
+        error: failure,
+      });
     if (failure === undefined && this.#failure !== undefined) logger.log("info", "All services and checks are written again");
     this.#failure = failure;
     this.#retryAfter(retryInterval);
@@ -286,7 +288,8 @@ export class FileChanges {
       });
     }
     if (failed.size === 0) return;
-    for (const stage of stages) for (const [key, write] of this.#writes[stage] ?? []) failed.get(key)?.writes.push([stage, key, write]);
+    for (const stage of stages)
+      for (const [key, write] of this.#writes[stage] ?? []) failed.get(key)?.writes.push([stage, key, write]);
     for (const [key, unwritten] of failed) this.#unwritten.set(key, unwritten);
     await this.#undo(persisted);
   }

@@ -144,7 +144,11 @@ export class Registrations implements LocalApi {
   }
 
   /** Waits for `sent` also if the disk has failed, because the catalog gets the change anyway. */
-  async #change<Value>(act: (files: FileChanges) => Value, permit: Permit | undefined, sent: () => Promise<void>): Promise<Value> {
+  async #change<Value>(
+    act: (files: FileChanges) => Value,
+    permit: Permit | undefined,
+    sent: () => Promise<void>,
+  ): Promise<Value> {
     let isMade = false;
     try {
       return await this.#commits.add((files) => {
@@ -359,7 +363,8 @@ export class Registrations implements LocalApi {
       this.#deferred.delete(checkId);
     }
     const ttl = this.#runner?.definitionOf(checkId)?.ttl ?? 0;
-    if (ttl > 0 && this.#savesTtlStates) this.#ttlStates.save(checkId, { status, output, expires: this.#options.clock.wall() + ttl });
+    if (ttl > 0 && this.#savesTtlStates)
+      this.#ttlStates.save(checkId, { status, output, expires: this.#options.clock.wall() + ttl });
   }
 
   /**

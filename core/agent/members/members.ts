@@ -22,7 +22,7 @@ import { type Address, type FileStore, formatAddress, type Logger, type Runtime,
 import type { MemberEventKind } from "../../serf/members.ts";
 import type { CallOutcome } from "../../serf/calls.ts";
 import type { Pool, PoolEvent, PoolOptions } from "../../serf/pool.ts";
-import { type Bytes, text, utf8 } from "../../types/bytes.ts";
+import { type Bytes, emptyBytes, text, utf8 } from "../../types/bytes.ts";
 import { AgentError, messageOf, rejected } from "../../types/errors.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
@@ -37,6 +37,8 @@ import { clientTags, lonelyMember, nameInPool, origin, serverTags } from "./tags
 const userEventPrefix = "consul:event:";
 /** The name of the event by which a new leader tells all agents. Consul uses the same name. */
 const newLeaderEvent = "consul:new-leader";
+/** Consul's agents silently ignore an event without their prefix. */
+const restoredEvent = "proconsul:restored";
 
 export interface MembersOptions {
   readonly runtime: Runtime;
@@ -61,6 +63,8 @@ export interface MemberEvents {
   readonly onUserEvent: (payload: Bytes, time: number) => void;
   /** Another server announced that it leads. */
   readonly onNewLeader: () => void;
+  /** Called when a snapshot has replaced the catalog. Any member can forge this. */
+  readonly onRestored: () => void;
 }
 
 type PoolKind = "lan" | "wan";
@@ -226,6 +230,15 @@ export class Members {
       .catch((error: unknown) => logger.log("error", "failed to broadcast new leader event", { error: messageOf(error) }));
   }
 
+  /** Tells all agents, including this one, that a snapshot has replaced the catalog. */
+  announceRestore(): void {
+    const { logger } = this.#options;
+    if (this.#lan === undefined) this.#events?.onRestored();
+    this.#lan
+      ?.userEvent(restoredEvent, emptyBytes, false)
+      .catch((error: unknown) => logger.log("error", "failed to announce the restore", { error: messageOf(error) }));
+  }
+
   /**
    * Sends a user event to every agent of the LAN pool. `name` is without a prefix. Rejects with
    * `rejected`, in Consul's words.
@@ -322,6 +335,9 @@ export class Members {
     if (name === newLeaderEvent) {
       logger.log("info", "New leader elected", { payload: text(payload) });
       this.#events?.onNewLeader();
+    } else if (name === restoredEvent) {
+      logger.log("info", "A snapshot was restored; syncing this agent's services and checks");
+      this.#events?.onRestored();
     } else if (name.startsWith(userEventPrefix)) {
       logger.log("debug", "user event", { name: name.slice(userEventPrefix.length) });
       this.#events?.onUserEvent(payload, time);

@@ -138,13 +138,13 @@ function createStores({ runtime, config, currentConfig, denials }: RoleOptions, 
 
 /** The work that only the leader does. */
 function createLeadership(options: RoleOptions, logger: Logger, consensus: Consensus, { sessions, store }: Stores) {
-  const { runtime, config, currentConfig, nodeId, onFullSyncNeeded } = options;
+  const { runtime, config, currentConfig, nodeId } = options;
   const { clock, crypto, metrics, alarms } = runtime;
   const { catalog, state, raft, budget, members, identities, peers, requests, calls } = consensus;
   const shared = { clock, logger: logger.child("autopilot"), nodeId, config, currentConfig, catalog, raft, identities };
   const autopilot = new Autopilot({ ...shared, members, peers, requests });
   const health = new HealthWatch({ ...shared, metrics, calls });
-  const archives = new Archives({ clock, crypto, logger, catalog, store, raft, onRestored: onFullSyncNeeded });
+  const archives = new Archives({ clock, crypto, logger, catalog, store, raft });
   const initialRestore = new InitialRestore({
     runtime,
     files: options.storage.files,

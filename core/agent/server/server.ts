@@ -113,7 +113,9 @@ export class Server implements Role {
         onMember: (member, change) => this.#onMember(member, change === "reap"),
         onWanMember: (member, change) => datacenters.onMember(change, member),
         onUserEvent: this.#options.onUserEvent,
-        onNewLeader: () => {}, // Raft reports it
+        // The last leader may have ended before it could announce a restore.
+        onNewLeader: this.#options.onFullSyncNeeded,
+        onRestored: this.#options.onFullSyncNeeded,
       },
       port,
       tags,

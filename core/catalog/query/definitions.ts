@@ -35,6 +35,8 @@ import type { ResultFilter } from "../model/result-filter.ts";
 import { checksSince, underlying } from "./since.ts";
 import { foldedKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
+import { topics } from "../tables/watch.ts";
+import type { LogIndex } from "../../types/ids.ts";
 import { isLongTxn, readLongTxn, readTxn } from "./txn-read.ts";
 import { usage } from "./usage.ts";
 
@@ -160,7 +162,11 @@ export function evaluate<Kind extends QueryKind>(
   resultFilter?: ResultFilter,
 ): Evaluation<Answers[Kind]> {
   try {
-    return definitionOf(query).evaluate(tables, query, resultFilter) as Evaluation<Answers[Kind]>;
+    const evaluation = definitionOf(query).evaluate(tables, query, resultFilter) as Evaluation<Answers[Kind]>;
+    // Clients take the index of a key's answer for its ModifyIndex, and give it to check-and-set.
+    if (query.kind === "kvGet" && evaluation.answer !== undefined) return evaluation;
+    const index = lowestIndex(tables);
+    return evaluation.index < index ? { ...evaluation, index } : evaluation;
   } catch (error) {
     if (error instanceof CommandRejected) throw new AgentError("rejected", { message: error.message, cause: error });
     throw error;
@@ -177,7 +183,23 @@ export function isLong(tables: Tables, query: Query): boolean {
 /** Undefined if the answer is short. */
 export function evaluateLong(tables: Tables, query: Query, resultFilter?: ResultFilter): LongEvaluation | undefined {
   const { long } = definitionOf(query);
-  return long !== "never" && isLong(tables, query) ? long.evaluate(tables, query, resultFilter) : undefined;
+  if (long === "never" || !isLong(tables, query)) return undefined;
+  const [evaluation, lowest] = [long.evaluate(tables, query, resultFilter), lowestIndex(tables)];
+  if (lowest === 0) return evaluation;
+  return {
+    ...evaluation,
+    *items() {
+      return Math.max(lowest, yield* evaluation.items());
+    },
+  };
+}
+
+/**
+ * Restored rows keep their indexes. If answers did too, a watcher that was between two requests
+ * would ask with a higher index, and sleep through the restore.
+ */
+function lowestIndex(tables: Tables): LogIndex {
+  return tables.indexOf(topics.restore) ?? 0;
 }
 
 function short<Kind extends QueryKind>(read: QueryDefinition<Kind>["evaluate"]): QueryDefinition<Kind> {

@@ -49,6 +49,8 @@ export const topics = {
   extinctions: "extinctions",
   /** Changes when a node is removed. */
   nodeExtinctions: "node-extinctions",
+  /** Its index is that of the last restore of an operator's snapshot. */
+  restore: "restore",
   /** Changes with every command. */
   applied: "applied",
   /** The log of changes has a new one of this kind, or has reached a milestone (change-log.ts). */

@@ -33,7 +33,6 @@ class World {
   readonly snapshots: Archives;
   /** Called before each write. It refuses the write by throwing. */
   allow: (command: Command) => void = () => {};
-  restored = 0;
   #index = 100;
   #ids = 0;
 
@@ -55,9 +54,6 @@ class World {
       clock: this.clock,
       crypto: { ...createCrypto(), randomBytes: (length) => new Uint8Array(length).fill(++this.#ids) },
       logger,
-      onRestored: () => {
-        this.restored++;
-      },
     });
   }
 
@@ -188,7 +184,6 @@ describe("an operator's snapshot", () => {
       world.written.slice(before).map(({ kind }) => kind),
       ["restoreBegin", "restoreChunk", "restoreEnd"],
     );
-    assert.equal(world.restored, 1);
   });
 
   it("that fails in the middle is discarded, and the state is as it was", async () => {
@@ -207,7 +202,6 @@ describe("an operator's snapshot", () => {
     assert.equal(world.written.at(-1)?.kind, "restoreDiscard");
     assert.equal(world.catalog.restoringId, undefined);
     assert.equal(world.value("a"), "2");
-    assert.equal(world.restored, 0);
     await world.restore(archive);
     assert.equal(world.value("a"), "1");
   });

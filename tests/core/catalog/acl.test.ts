@@ -62,6 +62,6 @@ describe("the tables of ACLs", () => {
     copy.apply(2, { kind: "restoreChunk", id: "r", at: 0, bytes });
     copy.apply(3, { kind: "restoreEnd", id: "r", length: bytes.length });
     for (const kind of ["aclTokens", "aclPolicies", "aclRoles", "aclAuthMethods", "aclBindingRules", "aclResetIndex"] as const)
-      assert.deepEqual(copy.evaluate<typeof kind>({ kind }), catalog.evaluate<typeof kind>({ kind }));
+      assert.deepEqual(copy.evaluate<typeof kind>({ kind }).answer, catalog.evaluate<typeof kind>({ kind }).answer);
   });
 });

@@ -300,3 +300,20 @@ describe("an operator's snapshot made by hand", () => {
     });
   }
 });
+
+describe("the index of an answer after a restore", () => {
+  it("is above all earlier ones, also after a restart, except that a key keeps its ModifyIndex", () => {
+    const server = new Server();
+    server.apply(set("a", "saved"));
+    const backup = server.backup();
+    server.apply(set("a", "later"), set("b", "later"));
+    const before = server.catalog.lastIndex;
+    server.apply(...restoring(backup));
+    for (const { catalog } of [server, server.restarted()]) {
+      assert.ok(catalog.evaluate({ kind: "kvList", prefix: "a" }).index > before);
+      assert.ok(catalog.evaluate({ kind: "kvGet", key: "b" }).index > before);
+      assert.ok(catalog.evaluate({ kind: "nodeChecks", node: "n1" }).index > before);
+      assert.equal(catalog.evaluate({ kind: "kvGet", key: "a" }).index, 1);
+    }
+  });
+});

@@ -120,7 +120,6 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
           clock,
           crypto,
           logger,
-          onRestored: () => {},
         }),
         compression,
       ),

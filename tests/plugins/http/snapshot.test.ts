@@ -248,7 +248,8 @@ describe("PUT /v1/snapshot", () => {
     );
     const [check] = (await json("/v1/health/node/ext")) as Record<string, unknown>[];
     assert.deepEqual(check?.["Definition"], { Interval: "5s", Timeout: "1s", HTTP: "http://x", Header: { A: ["b"] } });
-    assert.equal((await ask(agent, { target: "/v1/catalog/service/web" })).headers.get("x-consul-index"), "12");
+    // An answer has at least the index of the restore, which is the last index of the archive here.
+    assert.equal((await ask(agent, { target: "/v1/catalog/service/web" })).headers.get("x-consul-index"), "19");
     // The following write must get a higher index than everything in the archive.
     await putKey(agent, "later", "1");
     const [later] = (await json("/v1/kv/later")) as Record<string, number>[];

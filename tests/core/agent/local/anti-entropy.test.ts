@@ -1,5 +1,5 @@
 import { AntiEntropy } from "../../../../core/agent/local/anti-entropy.ts";
-import { LocalState } from "../../../../core/agent/local/local.ts";
+import { checkKey, LocalState, serviceKey } from "../../../../core/agent/local/local.ts";
 import type { Command, CommandResult } from "../../../../core/catalog/model/commands.ts";
 import type { Query } from "../../../../core/catalog/model/queries.ts";
 import type { CheckRecord, NodeRecord, ServiceRecord } from "../../../../core/catalog/model/records.ts";
@@ -26,11 +26,16 @@ class FakeCatalog {
   readonly checks = new Map<string, CheckRecord>();
   readonly told: string[] = [];
   broken = false;
+  /** Each call waits for this first. */
+  delay: (() => Promise<void>) | undefined;
+  comparisons = 0;
   /** The ID of a service that the catalog refuses. */
   refused = "";
   allows: (command: Command, token: string) => boolean = () => true;
 
   async read({ kind }: Pick<Query, "kind">): Promise<unknown> {
+    if (kind === "nodeServices") this.comparisons++;
+    if (this.delay) await this.delay();
     if (kind === "nodeChecks") return { answer: [...this.checks.values()] };
     // Services always belong to a node. It may be one that an earlier agent with this name has
     // registered.
@@ -39,6 +44,7 @@ class FakeCatalog {
   }
 
   async write(command: Command): Promise<CommandResult> {
+    if (this.delay) await this.delay();
     if (this.broken) throw new Error("No cluster leader");
     if (command.kind === "register" && command.service?.id === this.refused && this.refused !== "")
       return { kind: "rejected", message: "Invalid service address" };
@@ -73,7 +79,7 @@ class FakeCatalog {
   }
 }
 
-async function running(seed: (state: LocalState, catalog: FakeCatalog) => void = () => {}, clusterSize = 1) {
+async function running(seed: (state: LocalState, catalog: FakeCatalog) => void = () => {}, clusterSize = 1, starts = true) {
   const clock = new VirtualClock();
   const state = new LocalState({ wall: () => 0 });
   const catalog = new FakeCatalog();
@@ -94,7 +100,7 @@ async function running(seed: (state: LocalState, catalog: FakeCatalog) => void =
       },
     },
   });
-  sync.start();
+  if (starts) sync.start();
   await settle();
   return { clock, state, catalog, sync };
 }
@@ -437,5 +443,148 @@ describe("anti-entropy, after the token of a service has ended,", () => {
     await clock.advance(200_000);
     assert.equal(catalog.checks.get("alive")?.status, "passing");
     assert.equal(await statusAfter("critical"), "critical");
+  });
+});
+
+/** Has the service "web" with its check "c". Each call to the catalog takes 100 ms. */
+async function withSlowCatalog() {
+  const agent = await running((state) => {
+    state.setService(service("web"), "");
+    state.setCheck({ ...check("c"), serviceId: "web", status: "passing" }, "other token");
+  });
+  agent.catalog.delay = () => new Promise((resolve) => agent.clock.after(100, resolve));
+  return agent;
+}
+
+/** Returns how long `wait` takes, in steps of 50 ms. Calls `meanwhile` before each step. */
+async function duration(clock: VirtualClock, wait: Promise<void>, meanwhile: () => void = () => {}): Promise<number> {
+  const begun = clock.monotonic();
+  let isDone = false;
+  void wait.then(() => (isDone = true));
+  await settle();
+  while (!isDone && clock.monotonic() - begun < 60_000) {
+    meanwhile();
+    await clock.advance(50);
+  }
+  return clock.monotonic() - begun;
+}
+
+describe("a request that waits for anti-entropy", () => {
+  const [web, c] = [[serviceKey("web")], [checkKey("c")]];
+
+  it("is not answered by a write that began before its change", async () => {
+    const { clock, state, catalog, sync } = await withSlowCatalog();
+    state.setService({ ...service("web"), port: 1 }, "");
+    await settle();
+    state.setService({ ...service("web"), port: 2 }, "");
+    assert.equal(await duration(clock, sync.sent(web)), 200);
+    assert.equal(catalog.services.get("web")?.port, 2);
+  });
+
+  it("waits for the write of an equal earlier request, and for nothing once that is done", async () => {
+    const { clock, state, catalog, sync } = await withSlowCatalog();
+    state.removeService("web");
+    await settle();
+    assert.equal(await duration(clock, sync.sent(web)), 100);
+    assert.ok(!catalog.services.has("web"));
+    state.setService(service("other"), "");
+    assert.equal(await duration(clock, sync.sent(web)), 0);
+  });
+
+  it("is answered although its service and its check change all the time", async () => {
+    const { clock, state, catalog, sync } = await withSlowCatalog();
+    let changes = 0;
+    const change = (): void => {
+      state.setService({ ...service("web"), port: ++changes }, "");
+      state.updateCheck("c", "critical", String(changes));
+    };
+    change();
+    assert.equal(await duration(clock, sync.sent([...web, ...c]), change), 200);
+    assert.equal(catalog.checks.get("c")?.status, "critical");
+  });
+
+  it("shares one write with the requests for other checks", async () => {
+    const { clock, state, catalog, sync } = await withSlowCatalog();
+    for (const id of ["x", "y"]) state.setCheck(check(id), "");
+    const both = Promise.all(["x", "y"].map((id) => sync.sent([checkKey(id)]))).then(() => {});
+    assert.equal(await duration(clock, both), 100);
+    assert.equal(catalog.told.at(-1), "register check x + check y");
+  });
+
+  it("is sent next if it comes during a sync that the catalog refuses", async () => {
+    const { clock, state, catalog, sync } = await withSlowCatalog();
+    catalog.refused = "bad";
+    state.setService(service("bad"), "");
+    await settle();
+    state.removeService("web");
+    assert.equal(await duration(clock, sync.sent(web)), 200);
+    assert.ok(!catalog.services.has("web"));
+  });
+
+  it("ends when sending fails, and sends again when it is repeated", async () => {
+    const { clock, state, catalog, sync } = await withSlowCatalog();
+    catalog.broken = true;
+    state.updateCheck("c", "critical", "");
+    assert.equal(await duration(clock, sync.sent(c)), 100);
+    catalog.broken = false;
+    assert.equal(await duration(clock, sync.sent(c)), 100);
+    assert.equal(catalog.checks.get("c")?.status, "critical");
+  });
+
+  it("ends after 10 s if the servers hang, and later ones after 500 ms until a leader appears", async () => {
+    const { clock, state, catalog, sync } = await withSlowCatalog();
+    catalog.delay = () => new Promise(() => {});
+    state.updateCheck("c", "critical", "");
+    assert.equal(await duration(clock, sync.sent(c)), 10_000);
+    assert.equal(await duration(clock, sync.sent(c)), 500);
+    sync.syncFull();
+    assert.equal(await duration(clock, sync.sent(c)), 10_000);
+  });
+
+  it("outlasts a pause and the comparison after it", async () => {
+    const { clock, state, catalog, sync } = await withSlowCatalog();
+    void sync.pausedFor(() => new Promise((resolve) => clock.after(1000, resolve)));
+    state.updateCheck("c", "critical", "");
+    assert.equal(await duration(clock, sync.sent(c)), 1300);
+    assert.equal(catalog.checks.get("c")?.status, "critical");
+  });
+
+  it("ends at once when the agent stops", async () => {
+    const { clock, state, sync } = await withSlowCatalog();
+    state.updateCheck("c", "critical", "");
+    const earlier = sync.sent(c);
+    sync.stop();
+    assert.equal(
+      await duration(
+        clock,
+        earlier.then(() => sync.sent(c)),
+      ),
+      0,
+    );
+  });
+
+  it("before the start waits for the first sync, but holds up a start only once", async () => {
+    const { clock, state, catalog, sync } = await running(undefined, 1, false);
+    state.setService(service("web"), "");
+    assert.equal(await duration(clock, sync.sent(web)), 500);
+    assert.equal(await duration(clock, sync.sent(web)), 0);
+    sync.start();
+    await sync.sent(web);
+    assert.ok(catalog.services.has("web"));
+  });
+});
+
+describe("news that the catalog may have lost something", () => {
+  it("makes an agent compare at once five times, then every 3 s, and once more after the last", async () => {
+    const { clock, catalog, sync } = await running();
+    catalog.comparisons = 0;
+    for (let news = 0; news < 300; news++) {
+      sync.syncFull();
+      await clock.advance(100);
+    }
+    assert.equal(catalog.comparisons, 15);
+    sync.syncFull();
+    await clock.advance(3000);
+    assert.equal(catalog.comparisons, 16);
   });
 });

@@ -3,6 +3,11 @@ import { resolve } from "node:path";
 import { createCrypto } from "../../../../adapters/node-api/crypto.ts";
 import { NodeFileStore } from "../../../../adapters/node-api/files.ts";
 import { createRandom, seedOf } from "../../../../adapters/shared/random.ts";
+import { ChecksDriver, type ChecksDriverOptions } from "../../../../core/agent/checks/driver.ts";
+import { confirmingRemoval } from "../../../../core/api/local-access.ts";
+import { unknownId } from "../../../../core/api/local.ts";
+import { noMetrics } from "../../../../core/ports/telemetry.ts";
+import { failedWith } from "../../../../core/types/errors.ts";
 import { LocalState } from "../../../../core/agent/local/local.ts";
 import { createPersisted } from "../../../../core/agent/local/persisted.ts";
 import { Registrations } from "../../../../core/agent/local/registrations.ts";
@@ -21,8 +26,11 @@ const root = resolve("/data");
 const crypto = createCrypto();
 const seeds = 60;
 const services = ["web", "api"];
+/** A TTL check of the configuration. */
+const beat = checkDefinition({ id: "beat", name: "beat", ttl: 10_000 });
+const config = { nodeName: "n1", services: [], checks: [beat] } as unknown as AgentConfig;
 
-/** By the ID of a service or check: its port or its notes. Undefined if it is not registered. */
+/** By the ID of a service or check: its port, notes or output. Undefined if it is not registered. */
 type Versions = Readonly<Record<string, string | undefined>>;
 
 interface Request {
@@ -32,6 +40,17 @@ interface Request {
   readonly done: Promise<unknown>;
 }
 
+/** Deregisters as the HTTP API does with ACLs. The caller takes "not found" for a success. */
+function deregisterKnown(local: Registrations, kind: "service" | "check", id: string): Promise<void> {
+  const permit = (): void => {
+    if (!(kind === "service" ? local.services : local.checks).has(id)) throw unknownId(kind, id);
+  };
+  const deregister = () => (kind === "service" ? local.deregisterService(id, permit) : local.deregisterCheck(id, permit));
+  return confirmingRemoval({ local, config }, { kind, id }, deregister).catch((error: unknown) => {
+    if (!failedWith(error, "not-found")) throw error;
+  });
+}
+
 function randomRequest(registrations: Registrations, random: Random, version: number): Request {
   const id = services[below(random, services.length)] as string;
   const [notes, extra, maintenance, sidecar] = [String(version), `${id} extra`, serviceMaintenanceId(id), sidecarName(id)];
@@ -39,7 +58,7 @@ function randomRequest(registrations: Registrations, random: Random, version: nu
   const check = (checkId: string) => checkDefinition({ id: checkId, name: checkId, notes, ttl: 10_000 });
   const request = (name: string, sets: Versions, done: Promise<unknown>) => ({ name: `${version}: ${name} ${id}`, sets, done });
   const isOn = below(random, 2) === 0;
-  switch (below(random, 7)) {
+  switch (below(random, 9)) {
     case 0:
     case 1: {
       const own = `${id} ${below(random, 2)}`;
@@ -50,11 +69,21 @@ function randomRequest(registrations: Registrations, random: Random, version: nu
     }
     case 2:
     case 3:
-      return request("deregister", { ...noChecks, [id]: undefined, [sidecar]: undefined }, registrations.deregisterService(id));
+      return request(
+        "deregister",
+        { ...noChecks, [id]: undefined, [sidecar]: undefined },
+        isOn ? registrations.deregisterService(id) : deregisterKnown(registrations, "service", id),
+      );
     case 4:
       return isOn
         ? request("add a check to", { [extra]: notes }, registrations.registerCheck({ ...check(extra), serviceId: id }))
-        : request("remove a check of", { [extra]: undefined }, registrations.deregisterCheck(extra));
+        : request("remove a check of", { [extra]: undefined }, deregisterKnown(registrations, "check", extra));
+    case 5:
+    case 6: {
+      // Few different states, so that some updates repeat one whose write has failed.
+      const status = isOn ? "passing" : "warning";
+      return request(`${status} for`, { beat: `${status} ${id}` }, registrations.updateTtl("beat", status, `${status} ${id}`));
+    }
     default:
       return request(
         `maintenance ${isOn} of`,
@@ -75,13 +104,27 @@ async function start(disk: SimulatedFileSystem, random: Random) {
   const persisted = createPersisted({ files, crypto, clock, logger: silent });
   const registrations = new Registrations({
     state,
-    config: () => ({ nodeName: "n1", services: [], checks: [] }) as unknown as AgentConfig,
+    config: () => config,
     hooks: createHooks(() => {}),
     logger: silent,
     clock,
     random,
     persisted,
   });
+  const onResult: ChecksDriverOptions["onResult"] = (...result) => registrations.onCheckResult(...result);
+  const ports = {
+    clock,
+    random,
+    logger: silent,
+    metrics: noMetrics,
+    localState: state,
+    nodeName: "n1",
+    outputMaxSize: () => 100,
+  };
+  const runner = new ChecksDriver({ ...ports, onResult } as unknown as ChecksDriverOptions);
+  // Only TTL checks run here, so the checks of sidecars need no network.
+  const add = runner.add.bind(runner);
+  registrations.attach(Object.assign(runner, { add: (check: typeof beat) => void (check.ttl > 0 && add(check)) }));
   disk.failurePercent = 0;
   await finished(disk, files.sweep());
   await finished(disk, registrations.loadAll());
@@ -89,8 +132,9 @@ async function start(disk: SimulatedFileSystem, random: Random) {
     ...Array.from(state.services, ([id, { service }]) => [id, String(service.port)]),
     // The checks of sidecars have no notes.
     ...[...state.checks].flatMap(([id, { check }]) => (check.notes === "" ? [] : [[id, check.notes]])),
+    ...[state.checks.get("beat")?.check.output].flatMap((output) => (output ? [["beat", output]] : [])),
   ]);
-  return { registrations, persisted, found };
+  return { registrations, persisted, found, clock };
 }
 
 /** Makes overlapping requests, and stops at any step. Returns them with their outcomes so far. */
@@ -221,5 +265,70 @@ describe("a request that is repeated after the disk has failed", () => {
     await finished(disk, enable());
     disk.powerFailure();
     assert.deepEqual((await start(disk, random)).found, { _node_maintenance: "on" });
+  });
+});
+
+/** Has the service "web" with the passing check "old", and a disk that fails from now on. */
+async function withBrokenDisk() {
+  const random = createRandom(seedOf(0));
+  const disk = new SimulatedFileSystem(random, root);
+  const agent = await start(disk, random);
+  await finished(disk, registerWeb(agent.registrations, "old"));
+  await finished(disk, agent.registrations.updateTtl("old", "passing", ""));
+  disk.failurePercent = 100;
+  const fails = (request: Promise<unknown>, message: RegExp) =>
+    finished(disk, assert.rejects(request, { code: "storage-failed", message }));
+  const restarted = async (): Promise<Registrations> => {
+    disk.powerFailure();
+    return (await start(disk, random)).registrations;
+  };
+  return { ...agent, disk, fails, restarted };
+}
+
+describe("an agent whose disk fails", () => {
+  const inEffect = /The change is in effect, but a restart may undo it/;
+
+  it("applies TTL updates, refuses to acknowledge them, and writes the last one by itself", async () => {
+    const { registrations, disk, clock, fails, restarted } = await withBrokenDisk();
+    for (const _ of ["first", "repeated"]) await fails(registrations.updateTtl("old", "warning", "slow"), inEffect);
+    assert.equal(registrations.checks.get("old")?.check.status, "warning");
+    assert.match(registrations.writeFailure ?? "", /Cannot write/);
+    disk.failurePercent = 0;
+    await finished(disk, clock.advance(1000));
+    await finished(disk, settle());
+    assert.equal(registrations.writeFailure, undefined);
+    assert.equal((await restarted()).checks.get("old")?.check.status, "warning");
+  });
+
+  it("does not call a service unknown while its file is there, and deletes the file when it stops", async () => {
+    const { registrations, disk, fails, restarted } = await withBrokenDisk();
+    for (const _ of ["first", "repeated"]) await fails(deregisterKnown(registrations, "service", "web"), inEffect);
+    await fails(deregisterKnown(registrations, "check", "old"), inEffect);
+    disk.failurePercent = 0;
+    await finished(disk, registrations.stop());
+    assert.equal((await restarted()).services.size, 0);
+  });
+
+  it("remembers a failed deregistration, however many other changes fail after it", async () => {
+    const { registrations, disk, fails, restarted } = await withBrokenDisk();
+    await fails(registrations.deregisterService("web"), inEffect);
+    const others = Array.from({ length: 300 }, () => registrations.setNodeMaintenance(true, "").catch(() => {}));
+    await finished(disk, Promise.all(others));
+    await fails(registrations.deregisterService("web"), inEffect);
+    disk.failurePercent = 0;
+    await finished(disk, registrations.deregisterService("web"));
+    assert.equal((await restarted()).services.size, 0);
+  });
+
+  it("undoes a new registration, and says so to each request that has made it", async () => {
+    const { registrations, fails } = await withBrokenDisk();
+    const register = () => fails(registrations.registerService(serviceDefinition({ name: "api" })), /Nothing was registered/);
+    await Promise.all([register(), register()]);
+    assert.deepEqual([...registrations.services.keys()], ["web"]);
+  });
+
+  it("acknowledges a deregistration of what has no file", async () => {
+    const { registrations, disk } = await withBrokenDisk();
+    await finished(disk, Promise.all([registrations.deregisterCheck("beat"), registrations.deregisterService("unknown")]));
   });
 });
