@@ -360,12 +360,14 @@ export class Agent implements AgentApi {
   stats(): Readonly<Record<string, StringMap>> {
     const { host, name } = this.#dependencies.runtime;
     const checks = [...this.#localState.checks.values()];
+    const { writeFailure } = this.#registrations;
     return {
       agent: {
         check_monitors: String(checks.filter(({ check }) => check.type === "script").length),
         check_ttls: String(checks.filter(({ check }) => check.type === "ttl").length),
         checks: String(checks.length),
         services: String(this.#localState.services.size),
+        ...(writeFailure !== undefined && { write_error: writeFailure }),
       },
       build: { prerelease: "", proconsul: proconsulVersion, revision: "", version: this.version },
       ...this.#role.stats(),
@@ -517,6 +519,8 @@ export class Agent implements AgentApi {
   #emitMetrics(): void {
     this.#role.emitMetrics();
     this.tls.expiry.emitMetrics();
+    const { metrics } = this.#dependencies.runtime;
+    metrics.gauge("registrations.unwritten").set(this.#registrations.writeFailure === undefined ? 0 : 1);
   }
 
   #configureMetrics(sinks: readonly MetricTap[]): void {

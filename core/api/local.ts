@@ -66,7 +66,7 @@ export type Permit = () => void;
  * and anti-entropy brings the catalog in line with it.
  *
  * A change resolves when it is on the disk and in the catalog. It does not fail for lack of a
- * server: it resolves when sending has failed, or after 10 s, and the agent sends it later. If the
+ * server: it resolves when sending has failed, or after 8 s, and the agent sends it later. If the
  * disk fails, it rejects with `storage-failed`, and the message says whether it is in effect.
  */
 export interface LocalApi {

@@ -4,7 +4,7 @@
  */
 import { after, before } from "node:test";
 import { join } from "node:path";
-import { answered, Group, type Server, until, write } from "../support/group.ts";
+import { answered, Group, readJson, type Server, until, write } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
 
 describe("consul snapshot with three servers", () => {
@@ -35,6 +35,16 @@ describe("consul snapshot with three servers", () => {
       await shows(server, "big/9", "9".repeat(200_000));
       await shows(server, "big/0", "0".repeat(200_000));
     }
+  });
+
+  it("a follower's change of a service is in the next read, and is back soon after a restore", async () => {
+    const { agent, ports } = await group.follower();
+    const path = "/v1/catalog/service/web";
+    const register = { method: "PUT", body: '{"Name": "web"}' };
+    assert.equal((await fetch(`http://127.0.0.1:${ports.http}/v1/agent/service/register`, register)).status, 200);
+    assert.equal((await readJson<unknown[]>(ports.http, path)).length, 1);
+    await agent.insist(["snapshot", "restore", file]);
+    await until<unknown[]>(ports.http, path, ({ length }) => length === 1);
   });
 
   it("a server that was away meanwhile comes back to the restored state, and the group goes on", async () => {

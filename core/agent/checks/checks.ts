@@ -106,6 +106,8 @@ const ticks: readonly Millis[] = [250, 50];
 const aliasInterval: Millis = 60_000;
 /** If this machine cannot carry out a check that many times in a row, the check is critical. */
 const excusesMax = 10;
+/** Such a run is repeated this soon, so that a long interval does not keep a status for hours. */
+const excusedIntervalMax: Millis = 10_000;
 
 /** One check. `at` is the next time at which it has something to do. */
 interface Entry extends HeapItem {
@@ -355,6 +357,7 @@ export class ChecksMachine implements Machine<CheckInput> {
     assert(plan.kind !== "ttl", "a TTL check does not run");
     this.#schedule(entry, plan.kind === "alias" ? now + aliasInterval : aligned(plan, now + plan.interval));
     entry.excuses = outcome.isExcused === true ? entry.excuses + 1 : 0;
+    if (entry.excuses > 0) this.#schedule(entry, Math.min(entry.at, now + excusedIntervalMax));
     if (entry.excuses > 0 && entry.excuses < excusesMax) return;
     count(entry, outcome.status);
     const status = plan.kind === "alias" || outcome.certain ? outcome.status : this.#judge(entry, plan, outcome.status);

@@ -8,8 +8,11 @@
 import type { Clock, Timer } from "../../ports/mod.ts";
 import type { Millis } from "../../types/ids.ts";
 
-/** Longer than the default `rpc_hold_timeout`, so that a request outlasts an election. */
-const syncWaitMax: Millis = 10_000;
+/**
+ * Longer than the default `rpc_hold_timeout`, so that a request outlasts an election, and shorter
+ * than the 10 s after which many clients give up.
+ */
+const syncWaitMax: Millis = 8000;
 /**
  * The wait while the servers do not answer. It is not zero, because the change of this request may
  * be the first one that gets through again.

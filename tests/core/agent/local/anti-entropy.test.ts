@@ -531,14 +531,14 @@ describe("a request that waits for anti-entropy", () => {
     assert.equal(catalog.checks.get("c")?.status, "critical");
   });
 
-  it("ends after 10 s if the servers hang, and later ones after 500 ms until a leader appears", async () => {
+  it("ends after 8 s if the servers hang, and later ones after 500 ms until a leader appears", async () => {
     const { clock, state, catalog, sync } = await withSlowCatalog();
     catalog.delay = () => new Promise(() => {});
     state.updateCheck("c", "critical", "");
-    assert.equal(await duration(clock, sync.sent(c)), 10_000);
+    assert.equal(await duration(clock, sync.sent(c)), 8000);
     assert.equal(await duration(clock, sync.sent(c)), 500);
     sync.syncFull();
-    assert.equal(await duration(clock, sync.sent(c)), 10_000);
+    assert.equal(await duration(clock, sync.sent(c)), 8000);
   });
 
   it("outlasts a pause and the comparison after it", async () => {
