@@ -367,7 +367,7 @@ export class Agent implements AgentApi {
         check_ttls: String(checks.filter(({ check }) => check.type === "ttl").length),
         checks: String(checks.length),
         services: String(this.#localState.services.size),
-        ...(writeFailure !== undefined && { write_error: writeFailure }),
+        ...(writeFailure !== undefined && { write_failure: writeFailure }),
       },
       build: { prerelease: "", proconsul: proconsulVersion, revision: "", version: this.version },
       ...this.#role.stats(),
@@ -520,7 +520,7 @@ export class Agent implements AgentApi {
     this.#role.emitMetrics();
     this.tls.expiry.emitMetrics();
     const { metrics } = this.#dependencies.runtime;
-    metrics.gauge("registrations.unwritten").set(this.#registrations.writeFailure === undefined ? 0 : 1);
+    metrics.gauge("registrations.cannot_write").set(this.#registrations.writeFailure === undefined ? 0 : 1);
   }
 
   #configureMetrics(sinks: readonly MetricTap[]): void {

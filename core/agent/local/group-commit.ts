@@ -194,7 +194,7 @@ interface Change extends Outcome {
   readonly undos: ((files: FileChanges) => void)[];
 }
 
-/** What is left of changes that have failed together. It has one write for each stage and key. */
+/** The remaining writes of changes that have failed together, one for each stage and key. */
 interface Unwritten {
   readonly keys: Set<string>;
   readonly writes: (readonly [Stage, key: string, Write])[];

@@ -7,7 +7,7 @@ The agent:
   runtime.alloc_bytes: The bytes in use on the JavaScript heap.
   runtime.sys_bytes: The resident memory of the process, in bytes.
   checks.waiting: The health checks that are due, and wait because too many others are running.
-  registrations.unwritten: 1 while the agent's disk refuses a change of its services or checks that is
+  registrations.cannot_write: 1 while the agent's disk refuses a change of its services or checks that is
     in effect, and otherwise 0. A restart may undo such a change.
   cache.hit: Reads that the agent's cache answered with an entry that it had.
   cache.miss: Reads for which the agent's cache had to fetch the answer.

@@ -30,7 +30,7 @@ const services = ["web", "api"];
 const beat = checkDefinition({ id: "beat", name: "beat", ttl: 10_000 });
 const config = { nodeName: "n1", services: [], checks: [beat] } as unknown as AgentConfig;
 
-/** By the ID of a service or check: its port, notes or output. Undefined if it is not registered. */
+/** By the ID of a service or check: its port, notes or output. Undefined if it has none. */
 type Versions = Readonly<Record<string, string | undefined>>;
 
 interface Request {
