@@ -100,7 +100,11 @@ export class SimDisk {
   copyFrom(other: SimDisk): void {
     for (const part of ["log", "snapshots", "files"] as const) {
       for (const name of this[part].list()) this[part].remove(name);
-      for (const name of other[part].list()) this[part].perform({ kind: "create", name, bytes: other[part].read(name) });
+      for (const name of other[part].list()) {
+        this[part].perform({ kind: "create", name, bytes: other[part].read(name) });
+        this[part].perform({ kind: "sync", name });
+      }
+      this[part].perform({ kind: "syncNames" });
     }
   }
 

@@ -51,6 +51,8 @@ export interface LinkOptions {
   readonly onReport: (report: ServerStatus, life: string) => void;
   /** Called when the process at the other end has ended. */
   readonly onGone: () => void;
+  /** Called when the process at the other end has stopped answering, but may still run. */
+  readonly onTimeout: () => void;
   /** Called when a connection was lost or made. Messages that were sent before may be lost. */
   readonly onReset: () => void;
 }
@@ -252,8 +254,10 @@ export class Link {
     this.#timer = this.#options.clock.after(pingInterval, () => {
       this.#endIfOutdated();
       const silence = this.#options.clock.monotonic() - this.#heardAt;
-      if (silence >= 3 * pingInterval) stream.abort(new AgentError("timeout", { message: "i/o timeout" }));
-      else {
+      if (silence >= 3 * pingInterval) {
+        this.#options.onTimeout();
+        stream.abort(new AgentError("timeout", { message: "i/o timeout" }));
+      } else {
         outbox.push(encodeFrame(frameType.ping, new Uint8Array(0)), false);
         this.#watch(stream, outbox);
       }

@@ -7,6 +7,8 @@
  * Every holder of the gossip key can claim an address, and a cloned machine has the ID and the
  * certificate of its original. So a claim only causes a probe, over a connection of its own.
  *
+ * A moved link does not make a voter count: see core/raft/quorum.ts.
+ *
  * Invariants
  * - An open link moves only to the same process, or to the address in the configuration.
  * - At any other address than the configuration's, a server must name that address as its own. A
@@ -45,7 +47,7 @@ export interface Location {
   readonly claimed?: readonly Address[];
 }
 
-export interface LocatorOptions extends Omit<LinkOptions, "at" | "refusal" | "onReport"> {
+export interface LocatorOptions extends Omit<LinkOptions, "at" | "refusal" | "onReport" | "onTimeout"> {
   /** The last committed entry that the server is known to have acknowledged. */
   readonly knownIndex: () => LogIndex;
 }
@@ -61,6 +63,8 @@ export class Locator {
   /** The process that last reported, and the index that the ones before it had reached. */
   #process = { life: "", indexBefore: 0 };
   #isReplaced = false;
+  /** The address at which the server has stopped answering, until there is news from there. */
+  #timedOutAt: Address | undefined;
   /** For each other process that was seen under this ID, the reports of the linked one since. */
   readonly #rivals = new Map<string, number>();
   readonly #probes = new Map<string, ByteStream | undefined>();
@@ -78,7 +82,15 @@ export class Locator {
       at: (location.configured ?? location.claimed?.[0]) as Address,
       refusal: (at, hello) => (isSame(at, this.#location.configured) ? undefined : this.#refusal(at, hello)),
       onReport: (report, life) => this.#onReport(report, life),
+      onTimeout: () => {
+        if (isSame(this.link.at, this.#location.configured)) this.#timedOutAt = this.link.at;
+      },
+      onGone: () => {
+        if (isSame(this.link.at, this.#timedOutAt)) this.#timedOutAt = undefined;
+        options.onGone();
+      },
       onReset: () => {
+        if (this.link.isOpen && isSame(this.link.at, this.#timedOutAt)) this.#timedOutAt = undefined;
         options.onReset();
         this.#search();
       },
@@ -98,6 +110,14 @@ export class Locator {
   get lacksEntries(): boolean {
     const { report } = this.link;
     return this.#location.needsLog === true && report !== undefined && report.lastIndex < this.#process.indexBefore;
+  }
+
+  /**
+   * True if the process at the configuration's address has stopped answering, and was not seen to
+   * end. It may still run behind a network partition.
+   */
+  get hasTimedOut(): boolean {
+    return this.#timedOutAt !== undefined && isSame(this.#timedOutAt, this.#location.configured);
   }
 
   update(location: Location): void {

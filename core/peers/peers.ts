@@ -66,8 +66,8 @@ export interface PeersOptions {
 }
 
 export interface PeerEvents {
-  /** `body` is only valid until this returns. */
-  readonly onMessage: (from: NodeId, body: Bytes) => void;
+  /** `body` is only valid until this returns. `address` is the one that the sender advertises. */
+  readonly onMessage: (from: NodeId, body: Bytes, address: string | undefined) => void;
   /** The peer receives the error that this rejects with. `body` may be kept. */
   readonly onRequest: (from: NodeId, body: Bytes) => Promise<Bytes>;
   /** The process of that server has ended. */
@@ -145,6 +145,11 @@ export class Peers {
     return this.#locators.get(peer)?.lacksEntries === true;
   }
 
+  /** Like {@link Locator.hasTimedOut}. */
+  hasTimedOut(peer: NodeId): boolean {
+    return this.#locators.get(peer)?.hasTimedOut === true;
+  }
+
   /** Sends this server's report to the others now, instead of with the next pong. */
   announce(): void {
     for (const outbox of this.#callers) outbox.push(encodePong(this.#events.report()), false);
@@ -201,7 +206,7 @@ export class Peers {
       silence.broken();
       switch (frame.type) {
         case frameType.message:
-          if (!this.#stopped) this.#events.onMessage(peer, frame.body);
+          if (!this.#stopped) this.#events.onMessage(peer, frame.body, hello.report?.address);
           break;
         case frameType.request: {
           const request = takeNumber(frame.body);

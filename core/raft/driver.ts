@@ -225,11 +225,12 @@ export class RaftDriver {
     this.#queueTurn();
   }
 
-  /** Handles a message from another server. */
-  receive(message: RaftMessage): void {
+  /** Handles a message from another server, which advertises `address`. */
+  receive(message: RaftMessage, address?: string): void {
     if (!this.#running) return;
     const begun = this.#clock.monotonic();
-    this.feed({ kind: "message", message });
+    this.feed({ kind: "message", message, address });
+    if (!this.#running) return;
     const now = this.#clock.monotonic();
     this.#metrics.onReceived(message, now, now - begun);
     if (message.kind === "snapshotChunk" || message.kind === "snapshotChunkReply") this.#transfer.receive(message);

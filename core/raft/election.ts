@@ -12,7 +12,7 @@
  * that.
  */
 import type { PreVote, PreVoteReply, Vote, VoteReply } from "./messages.ts";
-import { majority } from "./quorum.ts";
+import { reachedByQuorum } from "./quorum.ts";
 import { beginLeadership } from "./replication.ts";
 import type { RaftState } from "./state.ts";
 
@@ -171,12 +171,9 @@ function countVotes(raft: RaftState): void {
   if (hasWon(raft)) beginLeadership(raft);
 }
 
-/** True with the votes of a majority, if this server's own is among them. */
+/** True with the votes of a quorum, if this server's own is among them. */
 function hasWon(raft: RaftState): boolean {
-  if (!raft.votes.has(raft.id)) return false;
-  let granted = 0;
-  for (const voter of raft.membership.voters) if (raft.votes.has(voter)) granted++;
-  return granted >= majority(raft.membership.voters.length);
+  return raft.votes.has(raft.id) && reachedByQuorum(raft, (voter) => Number(raft.votes.has(voter))) === 1;
 }
 
 /**

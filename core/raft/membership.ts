@@ -8,6 +8,10 @@
  * Each entry changes only one voter, and the next change waits until the last one is committed. Any
  * majority of one configuration then shares a server with any majority of the next, so that joint
  * configurations are not needed (dissertation section 4.1).
+ *
+ * A voter's new address takes two entries, because the process at the old address may still run.
+ * After the first entry, the voter counts in no majority. After the second, it counts at the new
+ * address. In one step, each of the two processes could be part of a majority of its own.
  */
 import { encode, tryDecode } from "../codec/cbor.ts";
 import type { LogEntry } from "../ports/storage.ts";
@@ -20,7 +24,11 @@ import { type Configuration, entryConfiguration, type MembershipChange, type Raf
 export const serversMax = 255;
 
 export function encodeConfiguration(configuration: Configuration): Bytes {
-  return encode(configuration.servers.map((server) => ({ id: server.id, address: server.address, voter: server.voter })));
+  return encode(configuration.servers.map(({ id, address, voter, isMoving }) => raftServer({ id, address, voter }, isMoving)));
+}
+
+function raftServer(server: RaftServer, isMoving: unknown): RaftServer {
+  return isMoving === true ? { ...server, isMoving } : server;
 }
 
 /** Undefined for bytes that are not a configuration. */
@@ -31,11 +39,11 @@ export function decodeConfiguration(bytes: Bytes): Configuration | undefined {
   const seen = new Set<NodeId>();
   for (const item of value as readonly unknown[]) {
     if (typeof item !== "object" || item === null) return undefined;
-    const { id, address, voter } = item as Readonly<Record<string, unknown>>;
+    const { id, address, voter, isMoving } = item as Readonly<Record<string, unknown>>;
     if (typeof id !== "string" || id === "" || typeof address !== "string" || typeof voter !== "boolean" || seen.has(id))
       return undefined;
     seen.add(id);
-    servers.push({ id, address, voter });
+    servers.push(raftServer({ id, address, voter }, isMoving));
   }
   return { servers };
 }
@@ -53,14 +61,15 @@ export function changed(configuration: Configuration, change: MembershipChange):
       const existing = servers[at];
       // Adding a voter as a learner does not take its vote: an agent that restarts announces itself
       // as a learner again.
-      if (existing !== undefined) servers[at] = { id, address, voter: existing.voter || voter };
-      else servers.push({ id, address, voter });
+      if (existing === undefined) servers.push({ id, address, voter });
+      else
+        servers[at] = raftServer({ id, address, voter: existing.voter || voter }, existing.voter && existing.address !== address);
       break;
     }
     case "demote": {
       const existing = servers[at];
       if (existing === undefined) return undefined;
-      servers[at] = { ...existing, voter: false };
+      servers[at] = { id: existing.id, address: existing.address, voter: false };
       break;
     }
     case "remove":

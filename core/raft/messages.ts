@@ -25,10 +25,12 @@ export const entryPiece = 3;
 /** One server of the cluster. */
 export interface RaftServer {
   readonly id: NodeId;
-  /** "ip:port" of its server port. The machine only passes it on. */
+  /** "ip:port" of its server port. A voter counts in a majority only from there (quorum.ts). */
   readonly address: string;
   /** False for a learner: it receives the log but counts in no majority. */
   readonly voter: boolean;
+  /** Set between the two changes that give a voter a new address (membership.ts). */
+  readonly isMoving?: true;
 }
 
 export interface Configuration {
@@ -42,7 +44,7 @@ export interface Configuration {
 export type MembershipChange =
   /**
    * Adds a new server, or gives a known one a new address. Adding a learner again as a voter gives
-   * it a vote.
+   * it a vote. A voter counts at a new address when it has been added there twice.
    */
   | { readonly kind: "add"; readonly server: RaftServer }
   | { readonly kind: "demote"; readonly id: NodeId }
@@ -94,6 +96,8 @@ export interface Append extends Envelope {
    * Earlier releases neither set nor read this.
    */
   readonly isCommitOnly?: true;
+  /** The CRC-32 of the data of the previous entry. Only probes have it; see conflict.ts. */
+  readonly previousChecksum?: number;
 }
 export interface AppendReply extends Envelope {
   readonly kind: "appendReply";
@@ -194,7 +198,8 @@ export type RaftInput =
    * leases depend on it; see reads.ts.
    */
   | { readonly kind: "clock"; readonly wall: EpochMillis }
-  | { readonly kind: "message"; readonly message: RaftMessage }
+  /** `address` is the one that the sender advertises. By default it is the configuration's. */
+  | { readonly kind: "message"; readonly message: RaftMessage; readonly address?: string | undefined }
   /**
    * Answered by `accepted` or `dropped` with the same `id`. Either all entries enter the log
    * together, or none does.

@@ -1,6 +1,25 @@
 /**
- * Majority arithmetic. There is always one configuration, as in Consul, and so no joint majority.
+ * Decides which servers form a quorum. There is always one configuration, as in Consul, and so no
+ * joint majority.
+ *
+ * A voter that answers from another address than the configuration's has moved, or it is a copy of
+ * a server that still runs elsewhere. Nobody can tell which. So a quorum is either
+ *
+ *   a majority of the voters, all of them at their addresses in the configuration, or
+ *   all voters, wherever they are.
+ *
+ * Any two such sets share a process, unless a majority of the servers was copied. The second kind
+ * lets a cluster recover when all its servers come back at new addresses. The leader then writes
+ * the new addresses to the log (membership.ts).
  */
+import type { NodeId } from "../types/ids.ts";
+import type { RaftServer } from "./messages.ts";
+
+/** The parts of a server's state on which a quorum depends. */
+export interface QuorumState {
+  readonly membership: { readonly servers: readonly RaftServer[] };
+  readonly addresses: ReadonlyMap<NodeId, string>;
+}
 
 /** How many of `voters` servers form a majority. */
 export function majority(voters: number): number {
@@ -8,16 +27,33 @@ export function majority(voters: number): number {
 }
 
 /**
- * The highest value that a majority has reached. Given match indexes, this is the highest index
- * that a majority holds. 0 without values. Sorts `values` in place by insertion, which is fastest
- * for a cluster's few servers.
+ * The highest value that a quorum has reached. Given match indexes, this is the highest index that
+ * a quorum holds. 0 without voters.
  */
-export function reachedByMajority(values: number[]): number {
+export function reachedByQuorum({ membership, addresses }: QuorumState, reachedBy: (voter: NodeId) => number): number {
+  const inPlace: number[] = [];
+  let byAll = Number.POSITIVE_INFINITY;
+  for (const server of membership.servers) {
+    if (!server.voter) continue;
+    const value = reachedBy(server.id);
+    byAll = Math.min(byAll, value);
+    inPlace.push(hasMoved(server, addresses.get(server.id)) ? Number.NEGATIVE_INFINITY : value);
+  }
+  return inPlace.length === 0 ? 0 : Math.max(byAll, reachedByMajority(inPlace));
+}
+
+/** True if the configuration does not confirm the address from which a server answers. */
+export function hasMoved(server: RaftServer, address: string = server.address): boolean {
+  return server.isMoving === true || address !== server.address;
+}
+
+/** Sorts `values` in place by insertion, which is fastest for a cluster's few servers. */
+function reachedByMajority(values: number[]): number {
   for (let at = 1; at < values.length; at++) {
     const value = values[at] as number;
     let slot = at;
     for (; slot > 0 && (values[slot - 1] as number) < value; slot--) values[slot] = values[slot - 1] as number;
     values[slot] = value;
   }
-  return values.length === 0 ? 0 : (values[majority(values.length) - 1] as number);
+  return values[majority(values.length) - 1] as number;
 }

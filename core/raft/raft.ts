@@ -32,6 +32,7 @@ import type { Random } from "../ports/random.ts";
 import type { HardState, LogEntry } from "../ports/storage.ts";
 import { AgentError, assert, unreachable } from "../types/errors.ts";
 import type { EpochMillis, LogIndex, Millis, NodeId, Term } from "../types/ids.ts";
+import { checkSnapshot } from "./conflict.ts";
 import { onWriteFailed, onWriting, onWritten, stopParticipating, type TakenWrite, takeWrite } from "./disk.ts";
 import { electionDue, leaderGone, mayVote, onPreVote, onPreVoteReply, onTimeoutNow, onVote, onVoteReply } from "./election.ts";
 import { RaftLog } from "./log.ts";
@@ -93,6 +94,8 @@ export interface RaftRestored {
 export interface RaftMachineOptions {
   /** This server's ID. */
   readonly id: NodeId;
+  /** The address that this server advertises. By default it is the configuration's. */
+  readonly address?: string;
   /** A generator that nothing else uses. */
   readonly random: Random;
   readonly timing: RaftTiming;
@@ -141,6 +144,7 @@ export class RaftMachine implements Machine<RaftInput> {
         message: `Cannot resume: the log is lost. It ends in term ${hardState.term}, but the newest snapshot is of term ${log.snapshotTerm}. Restore the data directory, or remove it and rejoin`,
       });
     this.#raft = new RaftState({ id, random, timing, limits, hardState, log, membership, snapshotBytes, now });
+    if (options.address !== undefined) this.#raft.addresses.set(id, options.address);
     this.#raft.truncateFrom = staleFrom;
     if (log.durable < log.snapshot) this.#raft.compactTo = log.snapshot;
     const since = options.recovered?.term ?? 0;
@@ -154,6 +158,7 @@ export class RaftMachine implements Machine<RaftInput> {
     if (restored.cannotWrite === true) stopParticipating(this.#raft);
   }
 
+  /** Throws `log-conflict` when a leader contradicts a committed entry; see conflict.ts. */
   step(now: Millis, input: RaftInput): void {
     const raft = this.#raft;
     raft.now = now;
@@ -166,6 +171,7 @@ export class RaftMachine implements Machine<RaftInput> {
         raft.wallLead = input.wall - now;
         break;
       case "message":
+        if (input.address !== undefined) this.#onAddress(input.message.from, input.address);
         this.#onMessage(input.message);
         break;
       case "propose":
@@ -453,6 +459,19 @@ export class RaftMachine implements Machine<RaftInput> {
     if (raft.now >= raft.leadership.nextHeartbeat) sendHeartbeats(raft);
   }
 
+  /** A process at another address need not have what the one before it has confirmed. */
+  #onAddress(peer: NodeId, address: string): void {
+    const { id, addresses, membership, votes, leadership } = this.#raft;
+    const before = addresses.get(peer);
+    if (address === before || peer === id) return;
+    addresses.set(peer, address);
+    for (const known of addresses.keys())
+      if (known !== id && !membership.servers.some((server) => server.id === known)) addresses.delete(known);
+    if (before === undefined) return;
+    votes.delete(peer);
+    leadership?.progress.get(peer)?.forget();
+  }
+
   #onMessage(message: RaftMessage): void {
     const raft = this.#raft;
     if (message.to !== raft.id || message.from === raft.id || message.term > termMax) return;
@@ -504,6 +523,8 @@ export class RaftMachine implements Machine<RaftInput> {
         onTimeoutNow(raft);
         return;
       case "snapshotChunk":
+        checkSnapshot(raft, message); // the driver stores it
+        return;
       case "snapshotChunkReply":
         return; // handled by the driver; only the sender's contact time matters here
       default:

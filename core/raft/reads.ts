@@ -22,7 +22,7 @@
  */
 import type { EpochMillis, Millis } from "../types/ids.ts";
 import type { Progress } from "./progress.ts";
-import { reachedByMajority } from "./quorum.ts";
+import { reachedByQuorum } from "./quorum.ts";
 import type { Leadership, RaftState } from "./state.ts";
 
 /** Heartbeat rounds that a leader sends per heartbeat timeout. */
@@ -122,10 +122,7 @@ function clocksAgree(leadership: Leadership, now: Millis, wall: EpochMillis): bo
 function majorityContact(raft: RaftState): Millis {
   const { leadership } = raft;
   if (leadership === undefined || raft.isSoleVoter) return raft.now;
-  const times: Millis[] = [];
-  for (const id of raft.membership.voters)
-    times.push(id === raft.id ? raft.now : (leadership.progress.get(id)?.lastContact ?? 0));
-  return reachedByMajority(times);
+  return reachedByQuorum(raft, (id) => (id === raft.id ? raft.now : (leadership.progress.get(id)?.lastContact ?? 0)));
 }
 
 /**
@@ -144,10 +141,9 @@ export function majorityIsSilent(raft: RaftState): boolean {
 }
 
 function advanceRound(raft: RaftState, leadership: Leadership): void {
-  const rounds: number[] = [];
-  for (const id of raft.membership.voters)
-    rounds.push(id === raft.id ? leadership.round : (leadership.progress.get(id)?.round ?? 0));
-  const acknowledged = reachedByMajority(rounds);
+  const acknowledged = reachedByQuorum(raft, (id) =>
+    id === raft.id ? leadership.round : (leadership.progress.get(id)?.round ?? 0),
+  );
   if (acknowledged <= leadership.roundAcknowledged) return;
   leadership.roundAcknowledged = acknowledged;
   const oldest = leadership.round - leadership.roundTimes.length + 1;

@@ -13,6 +13,7 @@
 import type { LogEntry } from "../ports/storage.ts";
 import { assert } from "../types/errors.ts";
 import type { LogIndex, NodeId } from "../types/ids.ts";
+import { checkAppend, withChecksum } from "./conflict.ts";
 import { changed, encodeConfiguration } from "./membership.ts";
 import {
   type Append,
@@ -27,7 +28,7 @@ import {
   type Proposal,
 } from "./messages.ts";
 import type { Progress } from "./progress.ts";
-import { reachedByMajority } from "./quorum.ts";
+import { reachedByQuorum } from "./quorum.ts";
 import { recountRounds, roundAnswered, sendHeartbeats } from "./reads.ts";
 import type { RaftState } from "./state.ts";
 import { continueTransfer } from "./transfer.ts";
@@ -141,7 +142,8 @@ function sendAppend(raft: RaftState, to: NodeId, progress: Progress): void {
     previousIndex < log.last ? log.slice(previousIndex, log.last, limits.appendEntriesMax, limits.appendBytesMax) : [];
   const { id: from, term } = raft;
   const append: Append = { kind: "append", from, to, term, previousIndex, previousTerm, commit: log.committed, entries };
-  raft.send(entries.length === 0 && progress.state === "replicate" ? { ...append, isCommitOnly: true } : append);
+  if (progress.state === "probe") raft.send(withChecksum(log, append));
+  else raft.send(entries.length === 0 ? { ...append, isCommitOnly: true } : append);
   progress.commitSent = log.committed;
   if (progress.state === "probe") {
     progress.waiting = true;
@@ -165,6 +167,7 @@ export function onAppend(raft: RaftState, message: Append): void {
   const { log } = raft;
   const { previousIndex, previousTerm, entries } = message;
   if (!isConsecutive(message)) return;
+  checkAppend(raft, message);
   if (previousIndex < log.committed) {
     // An old message: up to the commit index, this log cannot differ from any leader's.
     raft.matched = Math.max(raft.matched, log.committed);
@@ -304,9 +307,7 @@ export function advanceCommit(raft: RaftState): void {
   if (leadership === undefined) return;
   const reached = raft.isSoleVoter
     ? log.durable
-    : reachedByMajority(
-        membership.voters.map((id) => (id === raft.id ? log.durable : (leadership.progress.get(id)?.match ?? 0))),
-      );
+    : reachedByQuorum(raft, (id) => (id === raft.id ? log.durable : (leadership.progress.get(id)?.match ?? 0)));
   if (reached <= log.committed || log.termAt(reached) !== raft.term) return;
   commitTo(raft, reached);
   // A leader that removed itself from the configuration leads until that change is committed, and

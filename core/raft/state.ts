@@ -109,6 +109,8 @@ export class RaftState {
   readonly limits: RaftLimits;
   readonly log: RaftLog;
   readonly membership: Membership;
+  /** The address from which each server of the configuration last wrote, and this server's own. */
+  readonly addresses = new Map<NodeId, string>();
 
   /** Time of the current step. */
   now: Millis;

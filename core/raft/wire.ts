@@ -49,14 +49,11 @@ function fieldsOf(message: RaftMessage): readonly unknown[] {
     case "preVoteReply":
     case "voteReply":
       return [message.granted];
-    case "append":
-      return [
-        message.previousIndex,
-        message.previousTerm,
-        message.commit,
-        flatten(message.entries),
-        ...flag(message.isCommitOnly),
-      ];
+    case "append": {
+      const fields = [message.previousIndex, message.previousTerm, message.commit, flatten(message.entries)];
+      if (message.previousChecksum !== undefined) return [...fields, message.isCommitOnly === true, message.previousChecksum];
+      return [...fields, ...flag(message.isCommitOnly)];
+    }
     case "appendReply":
       return [message.accepted, message.index, message.hintIndex, message.hintTerm, ...flag(message.cannotWrite)];
     case "heartbeat":
@@ -111,6 +108,7 @@ function decodeFields(
         commit: fields.integer(),
         entries: fields.entries(),
         ...(fields.addedFlag() && { isCommitOnly: true }),
+        ...(fields.hasMore && { previousChecksum: fields.integer() }),
       };
     case "appendReply":
       return {
@@ -173,6 +171,9 @@ class Fields {
     this.#items = items;
   }
 
+  get hasMore(): boolean {
+    return this.#at < this.#items.length;
+  }
   integer(): number {
     return checkedInteger(this.#items[this.#at++]) ?? this.#break(0);
   }

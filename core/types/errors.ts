@@ -28,6 +28,7 @@ export type ErrorCode =
   | "timeout"
   | "cancelled"
   | "wal-corrupt"
+  | "log-conflict" //         a leader's log contradicts entries that this server has committed
   | "snapshot-corrupt"
   | "storage-failed"
   | "closed";

@@ -1,6 +1,7 @@
 /** Errors planted in who holds an identity. Forged gossip or a clone shows each of them. */
+import type { huntCopies } from "./copy-swarm.ts";
 import type { huntIdentities } from "./identity-swarm.ts";
-import { identityMutations, load } from "./mutants.ts";
+import { copyMutations, identityMutations, load } from "./mutants.ts";
 import { directory, found } from "./mutation-table.ts";
 
 const seeds = 40;
@@ -10,4 +11,9 @@ found("an error planted in who holds an identity is found", identityMutations, s
     readonly huntIdentities: typeof huntIdentities;
   };
   return module.huntIdentities(seeds);
+});
+
+found("an error planted in the handling of copied servers is found", copyMutations, seeds, async (mutation) => {
+  const module = (await load(mutation, "tests/sim/copy-swarm.ts", directory)) as { readonly huntCopies: typeof huntCopies };
+  return module.huntCopies(seeds);
 });

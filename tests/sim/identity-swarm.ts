@@ -42,7 +42,11 @@ export class Datacenter {
 
   async start(host: SimHost, name: string, settings: object = {}): Promise<Machine> {
     const others = this.world.hosts.filter((other) => other !== host && other.up).map(({ address }) => address);
-    return { host, agent: await startAgent(host, { node_name: name, retry_join: others, retry_interval: "2s", ...settings }) };
+    const config = { node_name: name, retry_join: others, retry_interval: "2s", ...settings };
+    const onEnd = (code: number): void => {
+      if (code !== 0) host.crash("process");
+    };
+    return { host, agent: await startAgent(host, config, { onEnd }) };
   }
 
   /** Starts s1, s2 and s3, and resolves when they vote. The first in `servers` leads. */

@@ -4,6 +4,7 @@ import { bootstrapMutations } from "./bootstrap-mutants.ts";
 import { gossipMutations } from "./gossip-mutants.ts";
 import {
   agentMutations,
+  copyMutations,
   diskMutations,
   driverMutations,
   identityMutations,
@@ -16,5 +17,6 @@ import {
 const lists = [mutations, diskMutations, logMutations, driverMutations, agentMutations, identityMutations, viewMutations];
 
 it("the text that each planted error replaces is in its file exactly once", () => {
-  for (const mutation of [...lists, bootstrapMutations, gossipMutations].flat()) assert.doesNotThrow(() => mutated(mutation));
+  for (const mutation of [...lists, copyMutations, bootstrapMutations, gossipMutations].flat())
+    assert.doesNotThrow(() => mutated(mutation));
 });

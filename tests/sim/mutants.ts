@@ -518,6 +518,13 @@ export const identityMutations: readonly Mutation[] = [
   one("a client drops a server that answers", "core/agent/client/server-list.ts", "isDue() && (await ping(server))", "false"),
 ];
 
+/** Errors that let a copy of a server make a second history, or hide it (copy-swarm.ts). */
+export const copyMutations: readonly Mutation[] = [
+  one("a moved voter counts in a majority", "core/raft/quorum.ts", "address !== server.address;", "false;"),
+  one("all voters elect although the originals may run", "core/peers/link.ts", "this.#options.onTimeout();", ""),
+  one("a follower does not compare committed entries", "core/raft/replication.ts", "checkAppend(raft, message);", ""),
+];
+
 const healthViews = "core/agent/client/health-views.ts";
 const materializedView = "core/agent/client/materialized-view.ts";
 

@@ -62,7 +62,7 @@ export function nextChange(view: AutopilotState): AutopilotAction | undefined {
     if (view.skipped?.has(id) === true) continue;
     if (member.alive && server === undefined)
       return { change: { kind: "add", server: { id, address, voter: false } }, why: "joined" };
-    if (member.alive && server !== undefined && server.address !== address)
+    if (member.alive && server !== undefined && (server.address !== address || server.isMoving === true))
       return { change: { kind: "add", server: { ...server, address } }, why: "moved" };
     const mayGo = id !== self && member.status === "left" && server !== undefined && leavesQuorum(view, [id]);
     if (mayGo) return { change: { kind: "remove", id }, why: "left" };
@@ -303,8 +303,9 @@ export class Autopilot {
         continue;
       }
       // Gossip takes seconds to notice that a voter has failed.
-      if (step.change.kind === "demote" && !this.#votersWithout(step.change.id).isQuorum) {
-        skipped.add(step.change.id);
+      const uncounted = this.#voterUncountedBy(step.change);
+      if (uncounted !== undefined && !this.#votersWithout(uncounted).isQuorum) {
+        skipped.add(uncounted);
         continue;
       }
       await raft.change(step.change);
@@ -320,6 +321,15 @@ export class Autopilot {
       else logger.log("info", "removed server with id", { id: done.id, reason: why });
     }
     if (clock.monotonic() >= this.#cleanupAt) await this.#cleanUp();
+  }
+
+  /** Returns the voter that stops counting with a change, because it is demoted or moves. */
+  #voterUncountedBy(change: MembershipChange): NodeId | undefined {
+    if (change.kind !== "add") return change.kind === "demote" ? change.id : undefined;
+    const { raft } = this.#options;
+    const { id, address } = change.server;
+    const moves = raft.servers().some((server) => server.id === id && server.voter && server.address !== address);
+    return moves && raft.servers().some((server) => server.id !== id && server.voter) ? id : undefined;
   }
 
   async #isOurs({ id, address }: RaftServer): Promise<boolean> {

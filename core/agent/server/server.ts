@@ -97,7 +97,7 @@ export class Server implements Role {
     const tags = await initialRestore.prepare();
     await bootstrap.load();
     peers.start({
-      onMessage: (from, message) => raft.receive(from, message),
+      onMessage: (from, message, address) => raft.receive(from, message, address),
       onRequest: (from, request) => this.#answerPeer(from, request),
       onGone: (peer) => {
         raft.peerGone(peer);
@@ -120,7 +120,7 @@ export class Server implements Role {
       port,
       tags,
     );
-    await raft.start(members.serverAddress(), {
+    await raft.start(this.#report().address, {
       onLeading: (leading) => this.#onLeading(leading),
       onLeader: (leader) => this.#onLeader(leader),
       onConfiguration: () => this.#connectServers(),

@@ -1,12 +1,13 @@
 /**
- * A peer, or an attacker that poses as one, may send anything. The machine never throws, and keeps
- * its invariants.
+ * A peer, or an attacker that poses as one, may send anything. The machine keeps its invariants.
+ * It throws only `log-conflict`, and leaves its log as it was.
  */
 import { below, type Random } from "../../../core/ports/random.ts";
 import type { LogEntry } from "../../../core/ports/storage.ts";
 import { encodeConfiguration } from "../../../core/raft/membership.ts";
 import { entryCommand, entryConfiguration, type RaftMessage, type WriteTicket } from "../../../core/raft/messages.ts";
 import { RaftMachine } from "../../../core/raft/raft.ts";
+import { failedWith } from "../../../core/types/errors.ts";
 import { assert, describe, it, stepTrapped } from "../../support/harness.ts";
 import { seededRandom } from "../../support/raft-driver.ts";
 
@@ -88,7 +89,7 @@ function runSeed(seed: number): Set<string> {
     else if (draw === 2 && ticket !== undefined) {
       stepTrapped(machine, now, { kind: "written", ticket });
       ticket = undefined;
-    } else stepTrapped(machine, now, { kind: "message", message: drawMessage(random, machine) });
+    } else receive(machine, now, drawMessage(random, machine));
     roles.add(machine.role);
     machine.takeMessages();
     machine.takeEvents();
@@ -104,8 +105,19 @@ function runSeed(seed: number): Set<string> {
   return roles;
 }
 
+function receive(machine: RaftMachine, now: number, message: RaftMessage): void {
+  const logEnd = (): readonly number[] => [machine.lastIndex, machine.lastTerm, machine.commitIndex];
+  const before = logEnd();
+  try {
+    stepTrapped(machine, now, { kind: "message", message });
+  } catch (error) {
+    if (!failedWith(error, "log-conflict")) throw error;
+    assert.deepEqual(logEnd(), before);
+  }
+}
+
 describe("a Raft machine among liars", () => {
-  it("never throws and keeps its invariants, whatever it is told, in whatever role", () => {
+  it("keeps its invariants and throws only log conflicts, whatever it is told, in whatever role", () => {
     const roles = new Set<string>();
     for (let seed = 1; seed <= 400; seed++) {
       try {

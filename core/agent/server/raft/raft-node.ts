@@ -15,7 +15,7 @@
 import type { Command, CommandResult } from "../../../catalog/model/commands.ts";
 import type { AgentConfig } from "../../../config/config.ts";
 import type { Peers } from "../../../peers/peers.ts";
-import { type Address, formatAddress, type Logger, type Runtime, type Storage } from "../../../ports/mod.ts";
+import type { Logger, Runtime, Storage } from "../../../ports/mod.ts";
 import { type LeaderEvent, loadRaft, RaftDriver } from "../../../raft/driver.ts";
 import {
   defaultLimits,
@@ -27,6 +27,7 @@ import {
   raftTiming,
 } from "../../../raft/messages.ts";
 import { commandBytesMax, cut, wholeBytesMax } from "../../../raft/pieces.ts";
+import { hasMoved } from "../../../raft/quorum.ts";
 import type { RaftMachine } from "../../../raft/raft.ts";
 import type { StoredState } from "../../../raft/recovery.ts";
 import type { RaftStatus } from "../../../raft/status.ts";
@@ -37,7 +38,7 @@ import { AgentError, noLeader, rejected } from "../../../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../../types/ids.ts";
 import type { Identities } from "../../leader/identities.ts";
 import { refusalForOlder, withLatestRules } from "./version-check.ts";
-import { recover } from "./recovery.ts";
+import { recordConflict, recover } from "./recovery.ts";
 import { ElectionLog } from "./election-log.ts";
 import { encodeCommand, type StateMachine } from "./fsm.ts";
 
@@ -49,6 +50,10 @@ const handOverPause: Millis = 20;
 /** The number of times that further smaller commands may go before a large one. */
 const splitRoundsMax = 10_000;
 const electionKinds: ReadonlySet<RaftMessage["kind"]> = new Set(["preVote", "preVoteReply", "vote", "voteReply"]);
+const needsAllVoters =
+  "a voter has a new address and may be a copy; an election needs a majority of the voters at their old addresses, or all voters";
+const mayBeCopies =
+  "refusing to vote with a server at a new address, because half of the voters or more may still run at their old addresses. Make sure that they are stopped, then restart this server";
 
 export interface RaftNodeOptions {
   readonly runtime: Runtime;
@@ -58,7 +63,7 @@ export interface RaftNodeOptions {
   /** False if the first start bootstraps a cluster of this server alone. */
   readonly sockets: boolean;
   readonly logger: Logger;
-  readonly peers: Pick<Peers, "send" | "formatOf" | "lacksEntries" | "reportOf">;
+  readonly peers: Pick<Peers, "send" | "formatOf" | "lacksEntries" | "hasTimedOut" | "reportOf">;
   readonly state: StateMachine;
   /** The most bytes of entries between two snapshots, and also behind the newest one. */
   readonly logBytesMax?: number;
@@ -85,6 +90,9 @@ export class RaftNode {
   #identities: Pick<Identities, "refusalOf"> | undefined;
   /** Unlike Raft's progress, this outlasts the other server's process and this one's leadership. */
   readonly #acknowledged = new Map<NodeId, LogIndex>();
+  /** The warnings about moved voters since the last leader. */
+  readonly #warned = new Set<string>();
+  #address = "";
   #leading = false;
   #leader: NodeId | undefined;
 
@@ -99,12 +107,12 @@ export class RaftNode {
   }
 
   /** `address` is the advertised address. Rejects with `config-invalid` or `storage-failed`. */
-  async start(address: Address, events: RaftNodeEvents): Promise<void> {
+  async start(address: string, events: RaftNodeEvents): Promise<void> {
     const { runtime, storage, nodeId, peers, state } = this.#options;
-    const at = formatAddress(address);
-    const { machine, writeFailure } = await this.#load(at);
+    const { machine, writeFailure } = await this.#load(address);
+    this.#address = address;
     this.#machine = machine;
-    const log = new ElectionLog(this.#logger, { id: nodeId, address: at }, () => this.servers());
+    const log = new ElectionLog(this.#logger, { id: nodeId, address }, () => this.servers());
     this.#driver = new RaftDriver({
       machine,
       clock: runtime.clock,
@@ -122,7 +130,8 @@ export class RaftNode {
       onLeader: (event) => this.#onLeader(event, log, events),
       writeFailure,
       onWriteFailure: events.onWriteFailure,
-      onFatal: events.onFatal,
+      onFatal: (error) =>
+        void recordConflict({ files: storage.files, logger: this.#logger }, error).then(() => events.onFatal(error)),
     });
     log.onStart();
     this.#driver.start();
@@ -154,16 +163,39 @@ export class RaftNode {
 
   /**
    * Takes a message of another server. Drops bytes that are no message, and messages that name
-   * another sender.
+   * another sender. `address` is the one that the sender advertises.
    */
-  receive(from: NodeId, bytes: Bytes): void {
+  receive(from: NodeId, bytes: Bytes, address?: string): void {
     const message = decodeMessage(bytes);
     if (message?.from !== from) return;
     if (message.kind === "appendReply" && message.accepted && !message.cannotWrite && this.#leading)
       this.#acknowledged.set(from, message.index);
+    if (electionKinds.has(message.kind) && !this.#mayElectWith(from, address)) return;
+    this.#driver?.receive(message, address);
+  }
+
+  /** Returns whether this server may ask for, give and count votes with the sender of a message. */
+  #mayElectWith(from: NodeId, address: string | undefined): boolean {
+    const { peers, nodeId } = this.#options;
     // A voter that has lost entries could help to elect a leader without them.
-    if (electionKinds.has(message.kind) && this.#options.peers.lacksEntries(from)) return;
-    this.#driver?.receive(message);
+    if (peers.lacksEntries(from)) return false;
+    const voters = this.servers().filter(({ voter }) => voter);
+    const hasSenderMoved = voters.some((server) => server.id === from && hasMoved(server, address));
+    // If the originals still run, they may have a majority, and all voters here are not enough.
+    if (hasSenderMoved && 2 * voters.filter(({ id }) => peers.hasTimedOut(id)).length >= voters.length) {
+      this.#warnOnce(mayBeCopies, { id: from, address: address ?? "" });
+      return false;
+    }
+    if (hasSenderMoved) this.#warnOnce(needsAllVoters, { id: from, address: address ?? "" });
+    else if (voters.some((server) => server.id === nodeId && hasMoved(server, this.#address)))
+      this.#warnOnce(needsAllVoters, { id: nodeId, address: this.#address });
+    return true;
+  }
+
+  #warnOnce(message: string, fields: { readonly id: NodeId; readonly address: string }): void {
+    if (this.#leader !== undefined || this.#warned.has(message)) return;
+    this.#warned.add(message);
+    this.#logger.log("warn", message, fields);
   }
 
   /** The last committed entry that another server has acknowledged while this one led. */
@@ -395,6 +427,7 @@ export class RaftNode {
       });
     const { machine, snapshot, writeFailure } = await loadRaft(storage.raft, storage.snapshots, {
       id: nodeId,
+      address,
       random: runtime.random.fork("raft"),
       timing: raftTiming(config.raftMultiplier, config.devMode),
       limits: limitsOf(config, this.#options.logBytesMax),
@@ -438,6 +471,7 @@ export class RaftNode {
     }
     if (event.leader === this.#leader) return;
     this.#leader = event.leader;
+    this.#warned.clear();
     events.onLeader(event.leader);
   }
 }

@@ -20,13 +20,14 @@ import {
   type Recovered,
   recoveryTerm,
 } from "../../../raft/recovery.ts";
-import { utf8 } from "../../../types/bytes.ts";
-import { AgentError } from "../../../types/errors.ts";
+import { text, utf8 } from "../../../types/bytes.ts";
+import { AgentError, failedWith, messageOf } from "../../../types/errors.ts";
 import { parsePeers } from "./peers-file.ts";
 
 export const peersName = "raft/peers.json";
 export const peersInfoName = "raft/peers.info";
 export const recoveredName = "raft/recovered";
+const conflictName = "raft/conflict";
 
 const peersInfo = `
 Who the servers of the cluster are is kept in their log and needs no file.
@@ -68,10 +69,16 @@ export interface RecoveryOptions {
 
 /**
  * Returns the configuration that an operator has decided on, now or at an earlier start. Returns
- * undefined if there is none. Rejects with `config-invalid` if the file cannot be followed.
+ * undefined if there is none. Rejects with `config-invalid` if the file cannot be followed, and
+ * with `log-conflict` after {@link recordConflict}.
  */
 export async function recover(options: RecoveryOptions, held: StoredState): Promise<Recovered | undefined> {
   const { files, logger } = options;
+  const conflict = await files.get(conflictName);
+  if (conflict !== undefined)
+    throw new AgentError("log-conflict", {
+      message: `${text(conflict).trim()}. Choose the history to keep, as docs/guides/recovery.md describes. Then remove the file ${conflictName} from the data directory`,
+    });
   const before = await keptRecovery(files, held);
   if ((await files.get(peersInfoName)) === undefined) {
     const leftOver = (await files.get(peersName)) !== undefined;
@@ -94,6 +101,19 @@ export async function recover(options: RecoveryOptions, held: StoredState): Prom
   await files.delete(peersName);
   logger.log("info", "deleted peers.json file after successful recovery");
   return recovered;
+}
+
+/**
+ * Keeps the server from starting again if `error` is a `log-conflict`. A supervisor would restart
+ * it, and it would serve its history again, or accept a snapshot of the other one. Never rejects.
+ */
+export async function recordConflict({ files, logger }: RecoveryOptions, error: unknown): Promise<void> {
+  if (!failedWith(error, "log-conflict")) return;
+  await files.put(conflictName, utf8(`${messageOf(error)}\n`)).catch((cause: unknown) => {
+    logger.log("error", "failed to record the conflict; copy the data directory before this server restarts", {
+      error: messageOf(cause),
+    });
+  });
 }
 
 async function keptRecovery(files: FileStore, held: StoredState): Promise<Recovered | undefined> {

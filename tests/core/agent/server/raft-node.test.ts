@@ -30,22 +30,20 @@ async function follower(formats = new Map<string, number>()) {
     logger: silent,
     peers: {
       lacksEntries: () => false,
+      hasTimedOut: () => false,
       reportOf: () => undefined,
       formatOf: (id) => formats.get(id),
       send: (to, message) => void sent.push(`${decodeMessage(message)?.kind} to ${to}`),
     },
     state: new StateMachine({ catalog: new Catalog(), clock, metrics: new StoreMetrics(noMetrics) }),
   });
-  await group.start(
-    { host: "10.0.0.1", port: 8300 },
-    {
-      onLeading: () => {},
-      onLeader: (leader) => leaders.push(leader),
-      onConfiguration: () => {},
-      onWriteFailure: () => {},
-      onFatal: (error) => assert.fail(String(error)),
-    },
-  );
+  await group.start("10.0.0.1:8300", {
+    onLeading: () => {},
+    onLeader: (leader) => leaders.push(leader),
+    onConfiguration: () => {},
+    onWriteFailure: () => {},
+    onFatal: (error) => assert.fail(String(error)),
+  });
   return { group, sent, leaders, clock };
 }
 

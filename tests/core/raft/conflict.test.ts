@@ -1,0 +1,71 @@
+/** A follower compares a leader's messages with the entries that it has committed. */
+import type { LogEntry } from "../../../core/ports/storage.ts";
+import { checkAppend, checkSnapshot, withChecksum } from "../../../core/raft/conflict.ts";
+import { RaftLog } from "../../../core/raft/log.ts";
+import { type Append, entryCommand, type SnapshotChunk } from "../../../core/raft/messages.ts";
+import { decodeMessage, encodeMessage } from "../../../core/raft/wire.ts";
+import { emptyBytes, utf8 } from "../../../core/types/bytes.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+
+const envelope = { from: "leader", to: "follower", term: 9 };
+const conflict = { code: "log-conflict" };
+
+/** "2:x" is an entry of term 2 with the data x. */
+function logOf(entries: string, committed = 0): RaftLog {
+  const log = new RaftLog();
+  for (const [at, entry] of entries.split(" ").entries()) {
+    const [term, data = ""] = entry.split(":");
+    log.append({ index: at + 1, term: Number(term), type: entryCommand, data: utf8(data) });
+  }
+  log.commitTo(committed);
+  return log;
+}
+
+const follower = (log: RaftLog, committedBefore = 0) => ({ log, committedBefore });
+
+/** The leader's probe with its entries after `previousIndex`, as it arrives. */
+function probe(leader: RaftLog, previousIndex: number): Append {
+  const entries: readonly LogEntry[] = leader.slice(previousIndex, leader.last, 100, 1000);
+  const previousTerm = leader.termAt(previousIndex) ?? 0;
+  const append: Append = { kind: "append", ...envelope, previousIndex, previousTerm, commit: 0, entries };
+  return decodeMessage(encodeMessage(withChecksum(leader, append))) as Append;
+}
+
+function snapshot(index: number, term: number): SnapshotChunk {
+  const point = { index, term, configuration: emptyBytes, configurationIndex: 1 };
+  return { kind: "snapshotChunk", ...envelope, point, attempt: 1, offset: 0, data: emptyBytes, last: true };
+}
+
+describe("Raft's detection of conflicting logs", () => {
+  it("a leader may replace entries that the follower has not committed", () => {
+    for (let previous = 0; previous <= 4; previous++)
+      assert.doesNotThrow(() => checkAppend(follower(logOf("1:a 2:b 2:c", 2)), probe(logOf("1:a 2:b 3:x 3:y"), previous)));
+  });
+
+  it("a leader's entry of another term at a committed index is a conflict", () => {
+    for (let previous = 0; previous <= 3; previous++)
+      assert.throws(() => checkAppend(follower(logOf("1:a 2:b 2:c", 3)), probe(logOf("1:a 2:b 3:x"), previous)), conflict);
+  });
+
+  it("a leader's entry that contradicts what was committed before the follower's restart is a conflict", () => {
+    assert.throws(() => checkAppend(follower(logOf("1:a 2:b 2:c"), 3), probe(logOf("1:a 2:b 3:x"), 2)), conflict);
+  });
+
+  it("a leader's entry with the same index and term but other data is a conflict", () => {
+    for (let previous = 0; previous <= 3; previous++)
+      assert.throws(() => checkAppend(follower(logOf("1:a 2:b 2:c", 3)), probe(logOf("1:a 2:b 2:x 3:y"), previous)), conflict);
+  });
+
+  it("a leader's entry of a later term than the follower's snapshot that covers it is a conflict", () => {
+    const { log } = RaftLog.restore([], { index: 10, term: 2 });
+    assert.doesNotThrow(() => checkAppend(follower(log), probe(logOf("1:a 2:b"), 1)));
+    assert.throws(() => checkAppend(follower(log), probe(logOf("1:a 3:x"), 1)), conflict);
+  });
+
+  it("a leader's snapshot whose last entry cannot follow the committed ones is a conflict", () => {
+    const log = logOf("1:a 3:b", 2);
+    assert.doesNotThrow(() => checkSnapshot(follower(log), snapshot(50, 3)));
+    assert.throws(() => checkSnapshot(follower(log), snapshot(50, 2)), conflict);
+    assert.throws(() => checkSnapshot(follower(log), snapshot(2, 4)), conflict);
+  });
+});

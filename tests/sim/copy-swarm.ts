@@ -1,0 +1,109 @@
+/**
+ * Servers are copied while the network is partitioned, and clients write on both sides. When the
+ * copies are gone and the network is back, every server must have every acknowledged write.
+ */
+import { below, between, type Random } from "../../core/ports/random.ts";
+import { messageOf } from "../../core/types/errors.ts";
+import { eventually, get, put, sleep } from "./agent-swarm.ts";
+import { Datacenter, type Machine } from "./identity-swarm.ts";
+import type { Catch } from "./mutants.ts";
+
+/** Without this, the majority would remove the server that is cut off. */
+const settings = { autopilot: { cleanup_dead_servers: false } };
+
+/** Cuts the network between the machines at these addresses and all others. */
+function partition({ world }: Datacenter, side: ReadonlySet<string>): void {
+  world.network.faults.cut = (from, to) => side.has(from) !== side.has(to);
+}
+
+/** Writes a new key at each of the machines, and returns the keys that were acknowledged. */
+async function writeAt({ world }: Datacenter, machines: readonly Machine[]): Promise<readonly string[]> {
+  const write = async ({ agent, host }: Machine): Promise<readonly string[]> => {
+    const key = `${host.name}-${world.now}`;
+    await put(agent, key, "acknowledged");
+    return [key];
+  };
+  return (await Promise.all(machines.map((machine) => write(machine).catch(() => [])))).flat();
+}
+
+/** Cuts one server off, and starts copies of one or both of the others on its side. */
+async function copyToNewAddresses(datacenter: Datacenter, random: Random): Promise<void> {
+  const { world } = datacenter;
+  const servers = await datacenter.found(settings);
+  const alone = servers[below(random, 3)] as Machine;
+  const originals = servers.filter((server) => server !== alone).slice(below(random, 2));
+  const side = new Set([alone.host.address]);
+  partition(datacenter, side);
+  await sleep(world, between(random, 0, 45_000));
+  const copies: Machine[] = [];
+  for (const original of originals) {
+    const host = datacenter.host(original.host);
+    side.add(host.address);
+    // Gossip accepts the address at once under a new name, and only later under the old one.
+    copies.push(await datacenter.start(host, below(random, 2) === 0 ? host.name : original.agent.config.nodeName, settings));
+  }
+  const acknowledged: string[] = [];
+  for (const end = world.now + 60_000; world.now < end; await sleep(world, 1000))
+    acknowledged.push(...(await writeAt(datacenter, [...servers, ...copies])));
+  if (acknowledged.length === 0) throw new Error("the majority has accepted no write");
+  for (const { host } of copies) host.crash("process");
+  side.clear();
+  for (const { agent, host } of servers) {
+    await eventually(world, () => put(agent, "healed", "yes"));
+    for (const key of acknowledged)
+      if ((await get(agent, key)) === undefined) throw new Error(`${host.name} lacks the acknowledged key ${key}`);
+  }
+}
+
+/**
+ * Makes two histories, as only a copy at its original's address can: one server takes part in a
+ * majority on each side of a partition. Returns the servers, and the keys of each history.
+ */
+export async function splitHistory(datacenter: Datacenter, cutOff: "leader" | "follower") {
+  const { world } = datacenter;
+  const [leader, twice, follower] = await datacenter.found(settings);
+  const [alone, other] = cutOff === "leader" ? [leader, follower] : [follower, leader];
+  const side = new Set([alone.host.address]);
+  partition(datacenter, side);
+  const [copy, original] = [datacenter.host(twice.host), datacenter.host()];
+  const restartFrom = ({ disk }: Machine["host"]): Promise<Machine> => {
+    twice.host.disk.copyFrom(disk);
+    twice.host.restart();
+    return datacenter.start(twice.host, twice.agent.config.nodeName, settings);
+  };
+  await eventually(world, () => put(other.agent, "first", "acknowledged"));
+  twice.host.crash("power");
+  original.disk.copyFrom(twice.host.disk);
+  side.add(twice.host.address);
+  await restartFrom(copy);
+  await eventually(world, () => put(alone.agent, "second", "acknowledged"));
+  twice.host.crash("power");
+  side.delete(twice.host.address);
+  const restarted = await restartFrom(original);
+  await eventually(world, () => put(restarted.agent, "third", "acknowledged"));
+  side.clear();
+  await sleep(world, 60_000);
+  return { majority: [other, restarted], alone };
+}
+
+/** No server may go on serving with a history that its leader contradicts, or give one up. */
+async function copyToSameAddress(datacenter: Datacenter, random: Random): Promise<void> {
+  const { majority, alone } = await splitHistory(datacenter, below(random, 2) === 0 ? "leader" : "follower");
+  const hasStopped = ({ host }: Machine): boolean => !host.up;
+  if (!hasStopped(alone) && !majority.every(hasStopped)) throw new Error("servers of both histories are still serving");
+}
+
+/** Returns the first seed in which a write is lost, or a conflict goes unnoticed. */
+export async function huntCopies(seeds: number): Promise<Catch | undefined> {
+  for (let seed = 1; seed <= seeds; seed++) {
+    const datacenter = new Datacenter(seed);
+    const [run, checker] =
+      seed % 3 === 0 ? [copyToSameAddress, "a conflict stops a server"] : [copyToNewAddresses, "a copy loses no write"];
+    try {
+      await datacenter.world.run(run(datacenter, datacenter.world.random.fork("copies")), 900_000);
+    } catch (error) {
+      return { seed, failure: { checker, message: messageOf(error) } };
+    }
+  }
+  return undefined;
+}
