@@ -33,7 +33,8 @@ export function electionDue(raft: RaftState): void {
   if (raft.diskStalled || !raft.mayCampaign) {
     // While the disk hangs, nothing that this server promises would become durable: it leaves the
     // election to the others until the disk is back. A server that has lost its vote for good never
-    // campaigns again.
+    // campaigns again. Both forget the silent leader, so that clients choose another server.
+    if (raft.leader !== undefined) raft.becomeFollower(raft.term, undefined);
     raft.electionDeadline = Number.POSITIVE_INFINITY;
     return;
   }

@@ -126,7 +126,7 @@ export class RaftState {
   /** role = "leader" ⇔ leadership ≠ undefined */
   leadership: Leadership | undefined = undefined;
 
-  /** When to campaign next. Infinity for a leader and for a server that may not campaign. */
+  /** When to forget the leader, and to campaign if this server may. Infinity for a leader. */
   electionDeadline: Millis = Number.POSITIVE_INFINITY;
   /** When this server last heard from a leader. −Infinity when that leader is known to be gone. */
   leaderContact: Millis;
@@ -323,12 +323,12 @@ export class RaftState {
 
   /**
    * Sets when this server campaigns next: after `timeout` to twice `timeout`, chosen at random. A
-   * learner never campaigns, and a sole voter need not wait for anybody. But a server that is only
-   * about to become the sole voter may have answered a leader's heartbeat: that leader has a lease,
-   * and may answer reads until it learns of its own removal.
+   * learner only forgets its leader then, and a sole voter need not wait for anybody. But a server
+   * that is only about to become the sole voter may have answered a leader's heartbeat: that leader
+   * has a lease, and may answer reads until it learns of its own removal.
    */
   drawElectionDeadline(timeout: Millis): void {
-    if (!this.mayCampaign) this.electionDeadline = Number.POSITIVE_INFINITY;
+    if (!this.mayCampaign) this.electionDeadline = this.leader === undefined ? Number.POSITIVE_INFINITY : this.now + 2 * timeout;
     else if (this.isSoleVoter && !this.membership.othersVoteSince(this.log.committed, this.id)) this.electionDeadline = this.now;
     else this.electionDeadline = this.now + between(this.random, timeout, 2 * timeout);
   }

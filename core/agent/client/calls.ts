@@ -136,6 +136,12 @@ export class ServerCalls {
     return server && { server: server.name, ended: client.receive(server.address, method, args, readAll, { cancel }) };
   }
 
+  /** Called when the server `name` knows no leader. Its state may be old, so calls move on. */
+  avoid(name: string): void {
+    const server = this.#options.servers.first();
+    if (server?.name === name) this.#options.servers.failed(server);
+  }
+
   #pause(delay: Millis, cancel: Cancel | undefined): Promise<void> {
     return new Promise((resolve, reject) => {
       const onAbort = (): void => {

@@ -64,7 +64,7 @@ export interface HealthViewsOptions extends Pick<StaleViewsOptions, "probe" | "g
   readonly clock: Clock;
   readonly random: Random;
   readonly config: () => Pick<AgentConfig, "acl" | "datacenter" | "dns" | "defaultQueryTime" | "maxQueryTime">;
-  readonly calls: Pick<ServerCalls, "stream">;
+  readonly calls: Pick<ServerCalls, "stream" | "avoid">;
   readonly call: <Reply>(call: Call<Reply>, options: ReadOptions) => Promise<Reply>;
   /** Reads without a view. */
   readonly ask: (request: Request, blocking: Blocking) => Promise<Shared<object>>;
@@ -394,7 +394,10 @@ export class HealthViews {
     if (entry.ended.aborted) return false;
     const events = decodeEvents(reply);
     if (typeof events === "string") {
-      if (events === "no-leader") this.#pause(retryAfter);
+      if (events === "no-leader") {
+        this.#pause(retryAfter);
+        this.#options.calls.avoid(entry.server);
+      }
       if (events === "permissions-changed") this.revoke(entry.token);
       this.#end(entry, events);
       return false;

@@ -35,6 +35,7 @@ import { Subscriptions, type SubscriptionsOptions } from "./subscriptions.ts";
 export interface SubscribeOptions extends Omit<SubscriptionsOptions, "encoding"> {
   readonly datacenter: string;
   readonly store: {
+    hasLeader(): boolean;
     fresh(consistency: Consistency, cancel?: Cancel): Promise<void>;
     meta(index: LogIndex): ReadMeta;
   };
@@ -84,7 +85,7 @@ class SubscribeHandlers {
   async subscribe(args: Fields, { from, cancel, push }: RpcCall): Promise<Ending> {
     if (push === undefined) throw rejected("Cannot subscribe on a connection without yamux");
     const subject = this.#subjectOf(args);
-    if (!this.#hasLeader()) return "no-leader";
+    if (!this.#options.store.hasLeader()) return "no-leader";
     if (!this.#places.take(from.host))
       throw new AgentError("rate-limited", { message: "RPC rate limit exceeded: this server has too many subscriptions" });
     if (this.#count++ === 0) this.#checkLeaderLater(true);
@@ -185,15 +186,9 @@ class SubscribeHandlers {
     return subject;
   }
 
-  /** A read replica never campaigns, so it keeps the name of a leader that it no longer hears. */
-  #hasLeader(): boolean {
-    const { knownLeader, lastContact } = this.#options.store.meta(0);
-    return knownLeader && lastContact < leaderCheckInterval;
-  }
-
   #checkLeaderLater(hadLeader: boolean): void {
     this.#leaderCheck = this.#options.clock.after(leaderCheckInterval, () => {
-      const hasLeader = this.#hasLeader();
+      const hasLeader = this.#options.store.hasLeader();
       this.#checkLeaderLater(hasLeader);
       if (!hadLeader && !hasLeader) this.#subscriptions.endAll("no-leader");
     });

@@ -34,7 +34,7 @@ function clientWith({ limits, error, meanwhile }: ClientOptions = {}) {
   const catalog = new Catalog();
   const clock = new VirtualClock();
   const meta = (index: number) => ({ index, knownLeader: true, lastContact: 7 });
-  const store = { fresh: async () => {}, meta };
+  const store = { fresh: async () => {}, meta, hasLeader: () => true };
   const aclStore = { readShared: () => assert.fail("without ACLs, nothing is hidden") };
   const handlers = new Map(subscribeHandlers({ clock, acl: withoutAcls, catalog, store, aclStore, datacenter: "dc1" }));
   const sent = { calls: [] as string[], bytes: 0, streams: 0 };
@@ -64,6 +64,7 @@ function clientWith({ limits, error, meanwhile }: ClientOptions = {}) {
       return call.result(reply);
     },
     calls: {
+      avoid: () => assert.fail("the server has a leader"),
       stream({ method, args, cancel }, take) {
         sent.streams++;
         const ended = serve(method, args, { cancel, push: async (body) => void (await take(overWire(body))) });
