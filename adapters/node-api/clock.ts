@@ -11,7 +11,7 @@ import { grantedEnvironment, ifReadable } from "./permissions.ts";
  */
 export function createClock(): Clock {
   let zone: TimeZone | undefined;
-  let listening: Clock | undefined;
+  let pauseAware: Clock | undefined;
   const clock: Clock = {
     monotonic: () => performance.now(),
     wall: () => Date.now(),
@@ -19,9 +19,9 @@ export function createClock(): Clock {
       zone ??= localZone();
       return zone;
     },
-    get listening(): Clock {
-      listening ??= new PauseAwareClock(clock);
-      return listening;
+    get pauseAware(): Clock {
+      pauseAware ??= new PauseAwareClock(clock);
+      return pauseAware;
     },
     after: (delay, fire) => new PlatformTimer(delay, fire),
     // setImmediate comes after all sockets and files that are ready in this turn of the event loop.

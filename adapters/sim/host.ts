@@ -7,6 +7,7 @@ import type { Runtime } from "../../core/ports/mod.ts";
 import type { Random } from "../../core/ports/random.ts";
 import type { Storage } from "../../core/ports/storage.ts";
 import type { Streams } from "../../core/ports/streams.ts";
+import { PauseAwareClock } from "../../core/time/pause-aware-clock.ts";
 import type { EpochMillis, Millis } from "../../core/types/ids.ts";
 import { AgentError, assert } from "../../core/types/errors.ts";
 import { createFileWatch } from "../shared/file-watch.ts";
@@ -20,13 +21,16 @@ import { createSimCrypto } from "./crypto.ts";
 export interface HostOptions {
   /** Seconds this host's clocks count in one second of the world. Default 1. */
   readonly clockRate?: number;
-  /** The error of its wall clock. Default 0. */
+  /** The error of its wall clock at first. Default 0. */
   readonly wallOffset?: Millis;
   readonly logSink?: LogSink;
 }
 
 /** The world begins on 2026-01-01. */
 const wallOrigin: EpochMillis = 1_767_225_600_000;
+
+/** After a pause, the process reads its sockets this long after its timers have fired. */
+const readDelay: Millis = 0.1;
 
 /** One machine of the world, as a runtime. After `crash` take a new `runtime` by `restart`. */
 export class SimHost implements Machine {
@@ -35,12 +39,18 @@ export class SimHost implements Machine {
   readonly disk: SimDisk;
   /** The configuration files on the machine, by path. Tests may change them. */
   readonly files: Record<string, string> = {};
+  /** The error of its wall clock. A change is a step of that clock. */
+  wallOffset: Millis;
   readonly #world: SimContext;
   readonly #network: Network;
   readonly #options: HostOptions;
   #lives = 1;
   #up = true;
   #runtime: SimRuntime;
+  /** The timers that have become due during a pause. Undefined while the process runs. */
+  #overdue: (() => void)[] | undefined;
+  /** The inputs that have arrived during a pause. Undefined when they have been handled. */
+  #unread: (() => void)[] | undefined;
 
   constructor(world: SimContext, network: Network, name: string, address: string, options: HostOptions) {
     this.#world = world;
@@ -48,6 +58,7 @@ export class SimHost implements Machine {
     this.name = name;
     this.address = address;
     this.#options = options;
+    this.wallOffset = options.wallOffset ?? 0;
     this.disk = new SimDisk(this, world.random.fork(`disk ${name}`));
     this.#runtime = this.#boot();
   }
@@ -86,7 +97,28 @@ export class SimHost implements Machine {
   }
 
   deliver(act: () => void): void {
-    if (this.#up) act();
+    if (this.#unread !== undefined) this.#unread.push(act);
+    else if (this.#up) act();
+  }
+
+  /** Stops the process, like SIGSTOP. The system still accepts connections and data for it. */
+  pause(): void {
+    assert(this.#up, "what is paused is up");
+    this.#overdue ??= [];
+    this.#unread ??= [];
+  }
+
+  /** Lets the process continue. As in a real runtime, its timers fire before it reads anything. */
+  resume(): void {
+    const overdue = this.#overdue ?? [];
+    this.#overdue = undefined;
+    for (const fire of overdue) this.plan(0, fire);
+    this.plan(readDelay, () => {
+      if (this.#overdue !== undefined) return;
+      const unread = this.#unread ?? [];
+      this.#unread = undefined;
+      for (const act of unread) this.plan(0, act);
+    });
   }
 
   /**
@@ -96,6 +128,8 @@ export class SimHost implements Machine {
   crash(how: "power" | "process"): void {
     assert(this.#up, "what crashes is up");
     this.#up = false;
+    this.#overdue = undefined;
+    this.#unread = undefined;
     this.disk.crash(how);
     this.#network.forget(this, how === "process");
   }
@@ -143,10 +177,26 @@ export class SimHost implements Machine {
 
   #clock(): Clock {
     const rate = this.#options.clockRate ?? 1;
-    return {
+    const clock: Clock = {
       monotonic: () => this.monotonic(),
-      wall: () => Math.floor(wallOrigin + this.#world.now * rate + (this.#options.wallOffset ?? 0)),
-      after: (delay, fire) => (delay === Infinity ? { cancel() {} } : this.plan(delay / rate, fire)),
+      wall: () => Math.floor(wallOrigin + this.#world.now * rate + this.wallOffset),
+      after: (delay, fire) => (delay === Infinity ? { cancel() {} } : this.#timer(delay / rate, fire)),
+    };
+    return { ...clock, pauseAware: new PauseAwareClock(clock) };
+  }
+
+  #timer(delay: Millis, fire: () => void): Timer {
+    let isCancelled = false;
+    const due = (): void => {
+      if (this.#overdue !== undefined) this.#overdue.push(due);
+      else if (!isCancelled) fire();
+    };
+    const timer = this.plan(delay, due);
+    return {
+      cancel: () => {
+        isCancelled = true;
+        timer.cancel();
+      },
     };
   }
 }

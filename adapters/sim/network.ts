@@ -150,7 +150,7 @@ export class Network {
       this.#context.at(this.delay(), () => {
         const target = this.#sockets.get(formatAddress(to));
         if (target === undefined || !target.host.up || this.isCut(from, target.host)) return;
-        target.receive({ from: local, payload: bytes, receivedAt: target.host.monotonic() });
+        target.host.deliver(() => target.receive({ from: local, payload: bytes, receivedAt: target.host.monotonic() }));
       });
     }
   }
@@ -169,7 +169,10 @@ export class Network {
       const fail = (code: "timeout" | "cancelled" | "connection-refused", text: string): void =>
         settle(() => reject(new AgentError(code, { message: dialing + text })));
       const onCancel = (): void => fail("cancelled", "operation was canceled");
-      const timer = options.timeout === Infinity ? undefined : host.plan(options.timeout, () => fail("timeout", "i/o timeout"));
+      const timer =
+        options.timeout === Infinity
+          ? undefined
+          : host.plan(options.timeout, () => host.deliver(() => fail("timeout", "i/o timeout")));
       options.cancel?.addEventListener("abort", onCancel);
       if (options.cancel?.aborted === true) onCancel();
       const target = to.host === "127.0.0.1" ? { host: host.address, port: to.port } : to;
@@ -178,7 +181,7 @@ export class Network {
       host.plan(this.delay() + this.delay(), () => {
         if (!open || machine?.up !== true || this.isCut(host, machine) || this.isCut(machine, host)) return;
         const listener = this.#listeners.get(formatAddress(target));
-        if (listener === undefined) return fail("connection-refused", "connect: connection refused");
+        if (listener === undefined) return host.deliver(() => fail("connection-refused", "connect: connection refused"));
         const [near, far] = connectPair(
           this,
           { host, address: { host: host.address, port: this.#nextPort++ } },
@@ -191,8 +194,8 @@ export class Network {
           listener.accepted.delete(far);
         };
         listener.accepted.add(far);
-        listener.accept(far);
-        settle(() => resolve(near));
+        machine.deliver(() => listener.accept(far));
+        settle(() => host.deliver(() => resolve(near)));
         if (options.cancel?.aborted === true)
           near.abort(new AgentError("cancelled", { message: `${dialing}operation was canceled` }));
       });

@@ -114,7 +114,7 @@ export class SimStream implements ByteStream {
 
   resetByPeer(): void {
     if (this.host.up && this.host.life === this.#life)
-      this.#fail(new AgentError("connection-closed", { message: "read tcp: connection reset by peer" }));
+      this.host.deliver(() => this.#fail(new AgentError("connection-closed", { message: "read tcp: connection reset by peer" })));
   }
 
   /** The other side has read this many bytes. */
@@ -130,7 +130,7 @@ export class SimStream implements ByteStream {
     const reader = this.#reader;
     if (reader !== undefined) {
       this.#reader = undefined;
-      this.read().then(reader.resolve, reader.reject);
+      this.host.deliver(() => void this.read().then(reader.resolve, reader.reject));
     }
     if (this.#ended && this.#endSent && this.#outgoing.length === 0) this.onGone();
     return "taken";

@@ -2,8 +2,8 @@ import type { Clock } from "../../core/ports/clock.ts";
 import { PlatformTimer } from "../shared/platform-timer.ts";
 
 /**
- * The clock has no `listening` side. A browser delays the timers of a hidden page on purpose, and
- * that must not count as a pause, or sessions would not end there.
+ * The clock is not pause-aware. A browser delays the timers of a hidden page on purpose, and
+ * that must not count as a pause, or sessions would end minutes late there.
  */
 export function createClock(): Clock {
   return {

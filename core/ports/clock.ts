@@ -14,13 +14,21 @@ export interface Clock {
   wall(): EpochMillis;
   /** The machine's time zone, for times that people read. Left out: UTC. */
   readonly zone?: TimeZone;
-  /** Calls `fire` once, no earlier than `delay` from now. Delays beyond 2^31 ms work, too. */
+  /**
+   * Calls `fire` once, no earlier than `delay` from now. Delays beyond 2^31 ms work, too. A negative
+   * delay stands for a deadline that has passed.
+   */
   after(delay: Millis, fire: () => void): Timer;
   /**
-   * A clock that does not count the time for which this process was paused
-   * (core/time/pause-aware-clock.ts). Left out: the process never does.
+   * A clock whose timers wait after a pause of this process, until it has read its sockets
+   * (core/time/pause-aware-clock.ts). Left out: no timer waits.
    */
-  readonly listening?: Clock;
+  readonly pauseAware?: Clock;
+  /**
+   * Only in a pause-aware clock: the monotonic time up to which this process has had the chance to
+   * read all that has arrived. It never goes back, and is the present except shortly after a pause.
+   */
+  readUntil?(): Millis;
   /**
    * Calls `fire` once, after everything that is ready now has run, but without waiting for anything
    * else. So the work of many requests that arrived together can be done together. If a clock does
@@ -31,7 +39,12 @@ export interface Clock {
 
 /** The clock by which a silence of others is judged. */
 export function pauseAwareClock(clock: Clock): Clock {
-  return clock.listening ?? clock;
+  return clock.pauseAware ?? clock;
+}
+
+/** The latest deadline that may count as missed. For owners of one timer for many deadlines. */
+export function readUntil(clock: Clock): Millis {
+  return clock.readUntil?.() ?? clock.monotonic();
 }
 
 /** Calls `fire` through {@link Clock.soon}, or in a microtask when the clock does not have it. */

@@ -21,6 +21,7 @@ import { formatIp } from "../go/ip.ts";
 import { addressOf, isGone, type MemberState, type MemberTable, protocolMax } from "./members.ts";
 import type { Ack, Dead, IndirectPing, Nack, Origin, Ping, Suspect, SwimMessage } from "./messages.ts";
 import { suspicionMin } from "./suspicion.ts";
+import { postponementsMax } from "./stall.ts";
 
 /**
  * The maximum number of pings on behalf of others at a time. Further requests are ignored, and the
@@ -82,10 +83,10 @@ interface Running {
   /** In a repeated probe: when the first of the probes began, which have all shown the end. */
   readonly endedSince: Millis | undefined;
   /**
-   * True when this process has been paused since the ping. How long the answer took then says
-   * nothing about the network.
+   * How often this process has been paused since the ping. After a pause, the time that the answer
+   * took says nothing about the network.
    */
-  stalled: boolean;
+  stalls: number;
 }
 
 interface Relay {
@@ -93,6 +94,7 @@ interface Relay {
   readonly sequence: number;
   readonly nack: boolean;
   expiresAt: Millis;
+  stalls: number;
 }
 
 export class Probe {
@@ -163,6 +165,7 @@ export class Probe {
     const sequence = this.#nextSequence();
     this.#relays.set(sequence, {
       to: replyAddress(request.origin, from),
+      stalls: 0,
       sequence: request.sequence,
       nack: request.nack,
       expiresAt: now + this.#options.config.probeTimeout,
@@ -183,7 +186,7 @@ export class Probe {
     if (running === undefined || running.ping.sequence !== ack.sequence) return;
     // A late answer may have come through another member, so its time says nothing about the direct
     // way.
-    if (running.timeoutAt !== Number.POSITIVE_INFINITY && !running.stalled) {
+    if (running.timeoutAt !== Number.POSITIVE_INFINITY && running.stalls === 0) {
       const roundTrip = Math.max(0, receivedAt - running.sentAt);
       this.#options.delegate.acked(running.target, roundTrip, ack.payload);
     }
@@ -207,11 +210,10 @@ export class Probe {
    * Gives everyone more time, because this process was paused and could hear nobody; see stall.ts.
    */
   postpone(by: Millis): void {
-    for (const relay of this.#relays.values()) relay.expiresAt += by;
-    if (this.#running === undefined) return;
+    for (const relay of this.#relays.values()) if (++relay.stalls <= postponementsMax) relay.expiresAt += by;
+    if (this.#running === undefined || ++this.#running.stalls > postponementsMax) return;
     this.#running.timeoutAt += by;
     this.#running.deadline += by;
-    this.#running.stalled = true;
   }
 
   #probeNext(now: Millis): void {
@@ -245,7 +247,7 @@ export class Probe {
       stream: "unasked",
       isDoubted,
       endedSince,
-      stalled: false,
+      stalls: 0,
     };
     if (target.condition !== "suspect" || config.buddy === false) {
       send(addressOf(target, config.port), [ping]);
@@ -368,8 +370,8 @@ export class Probe {
  * refuse them, too. So another connection must have worked until now (the doubt), and every helper
  * must have tried without success.
  */
-function showsEnd({ isDoubted, stream, helpers, stalled }: Running): boolean {
-  return isDoubted && stream === "refused" && !stalled && helpers.length > 0 && helpers.every(({ nacked }) => nacked);
+function showsEnd({ isDoubted, stream, helpers, stalls }: Running): boolean {
+  return isDoubted && stream === "refused" && stalls === 0 && helpers.length > 0 && helpers.every(({ nacked }) => nacked);
 }
 
 function answerOf({ name, nackExpected, nacked }: Helper): IndirectProbeResult {

@@ -14,9 +14,15 @@
  * All deadlines that depend on silence are extended by the lost time, and by a grace period in
  * which the waiting packets are read. The member's own health score gets worse by one, and by one
  * more for each probe that it could not make.
+ *
+ * Only the first {@link postponementsMax} stalls extend a deadline. Otherwise a member that is
+ * paused again and again would never declare anybody failed.
  */
 import type { Millis } from "../types/ids.ts";
 import type { SwimConfig } from "./config.ts";
+
+/** How many stalls may extend one probe or one suspicion. */
+export const postponementsMax = 3;
 
 export interface StallAdjustment {
   readonly late: Millis;

@@ -8,6 +8,7 @@
  */
 import { log2, log10 } from "../structures/log2.ts";
 import type { Millis } from "../types/ids.ts";
+import { postponementsMax } from "./stall.ts";
 
 export interface SuspicionConfig {
   readonly suspicionMult: number;
@@ -30,6 +31,7 @@ export class Suspicion {
    */
   readonly #accusers: string[];
   #deadline: Millis;
+  #postponements = 0;
 
   /** `memberCount` includes dead members that are still remembered. */
   constructor(config: SuspicionConfig, memberCount: number, accuser: string, now: Millis) {
@@ -57,6 +59,7 @@ export class Suspicion {
 
   /** Extends the deadline by a time in which the suspected member could not have been heard. */
   postpone(by: Millis): void {
+    if (++this.#postponements > postponementsMax) return;
     this.#start += by;
     this.#deadline = this.#computed();
   }

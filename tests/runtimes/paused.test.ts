@@ -20,7 +20,7 @@ describe("a connection that is made while the process is paused", () => {
       return { cancel: () => void timers.delete(fire) };
     };
     const plain = { monotonic: () => now, wall: () => now, after };
-    const clock = { ...plain, listening: new PauseAwareClock(plain) };
+    const clock = { ...plain, pauseAware: new PauseAwareClock(plain) };
     const connected = connectSocket(clock, () => assert.fail("the address is literal"), listener.local, { timeout: 1000 });
     // Timers fire before the runtime looks at its sockets.
     now = 5000;

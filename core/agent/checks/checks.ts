@@ -33,7 +33,8 @@ import { type CheckPlan, intervalMin } from "./plan.ts";
 import type { PersistedStatus, CheckTimes } from "./persisted-status.ts";
 
 export type CheckInput =
-  | { readonly kind: "wake" }
+  /** Handles the deadlines up to `until`, by default all that have passed. */
+  | { readonly kind: "wake"; readonly until?: Millis }
   /** Replaces a check with the same ID. */
   | { readonly kind: "add"; readonly plan: CheckPlan }
   /** The same, but what has happened to the replaced check counts for the new one. */
@@ -196,7 +197,7 @@ export class ChecksMachine implements Machine<CheckInput> {
   step(now: Millis, input: CheckInput): void {
     switch (input.kind) {
       case "wake":
-        this.#wake(now);
+        this.#wake(now, Math.min(now, input.until ?? now));
         break;
       case "add":
         this.#remove(input.plan.id);
@@ -329,14 +330,14 @@ export class ChecksMachine implements Machine<CheckInput> {
     this.#schedule(entry, Math.min(entry.at, earliest));
   }
 
-  #wake(now: Millis): void {
-    for (let entry = this.#due.peek(); entry !== undefined && entry.at <= now; entry = this.#due.peek()) {
+  #wake(now: Millis, until: Millis): void {
+    for (let entry = this.#due.peek(); entry !== undefined && entry.at <= until; entry = this.#due.peek()) {
       this.#due.remove(entry);
       if (entry.plan.kind === "ttl")
         this.#report(now, entry, "missed", { status: "critical", output: expiredOutput(entry.lastOutput) });
       else this.#queue(entry);
     }
-    if (this.#reapAt <= now) this.#reap(now);
+    if (this.#reapAt <= until) this.#reap(until);
   }
 
   #queue(entry: Entry): void {

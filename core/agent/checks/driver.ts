@@ -2,6 +2,7 @@
  * Runs the agent's checks: it does the I/O of `ChecksMachine` (checks.ts) over HTTP, streams,
  * datagrams and processes.
  */
+import { readUntil } from "../../ports/clock.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import type { CheckFields, CheckStatus } from "../../catalog/model/records.ts";
 import { ignoredKinds } from "../../definitions/check-kind.ts";
@@ -88,6 +89,7 @@ export class ChecksDriver {
   /** Undefined until `resume`, so that loading the checks does not overwrite what was kept. */
   #statuses: PersistedStatuses | undefined;
   #timer: Timer | undefined;
+  #timerAt: Millis = Number.POSITIVE_INFINITY;
   #poll: Timer | undefined;
   #turning = false;
   #stopped = false;
@@ -145,7 +147,12 @@ export class ChecksDriver {
       if (persistedStatus === undefined) this.#keep(id);
       else this.#machine.step(clock.monotonic(), { kind: "resume", id, persistedStatus });
     }
-    this.#feed({ kind: "wake" });
+    this.#feed(this.#wake());
+  }
+
+  /** After a pause, the updates of TTL checks may still wait in the sockets. */
+  #wake(): CheckInput {
+    return { kind: "wake", until: readUntil(this.#options.clock) };
   }
 
   #keep(id: string): void {
@@ -254,11 +261,12 @@ export class ChecksDriver {
 
   #arm(): void {
     const { clock } = this.#options;
-    this.#timer?.cancel();
-    this.#timer = undefined;
     const { wakeAt } = this.#machine;
-    if (wakeAt !== Number.POSITIVE_INFINITY) {
-      this.#timer = clock.after(Math.max(0, wakeAt - clock.monotonic()), () => this.#feed({ kind: "wake" }));
+    // A timer that was replaced at each update might never fire while updates keep arriving.
+    if (wakeAt !== this.#timerAt) {
+      this.#timer?.cancel();
+      this.#timerAt = wakeAt;
+      if (wakeAt !== Number.POSITIVE_INFINITY) this.#timer = clock.after(wakeAt - clock.monotonic(), this.#onTimer);
     }
     if (this.#machine.hasAliases) {
       this.#poll ??= clock.after(aliasPollInterval, () => {
@@ -268,6 +276,11 @@ export class ChecksDriver {
     }
     this.#waiting.set(this.#machine.waiting);
   }
+
+  readonly #onTimer = (): void => {
+    this.#timerAt = Number.POSITIVE_INFINITY;
+    this.#feed(this.#wake());
+  };
 
   #noticeLocalChange(): void {
     const { localState } = this.#options;
@@ -281,7 +294,7 @@ export class ChecksDriver {
     }
     const now = this.#options.clock.monotonic();
     this.#machine.step(now, { kind: "localChanged" });
-    this.#machine.step(now, { kind: "wake" });
+    this.#machine.step(now, this.#wake());
   }
 
   #start(run: CheckRun): void {

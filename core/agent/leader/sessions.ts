@@ -9,6 +9,7 @@
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { SessionRecord } from "../../catalog/model/records.ts";
 import { parseDuration } from "../../go/duration.ts";
+import { readUntil } from "../../ports/clock.ts";
 import type { Alarms, Clock, Logger, Metrics, Timer } from "../../ports/mod.ts";
 import { Heap, type HeapItem } from "../../structures/heap.ts";
 import { Turns } from "../../time/turns.ts";
@@ -212,17 +213,17 @@ export class SessionTimers {
     if (at >= this.#timerAt) return;
     this.#timer?.cancel();
     this.#timerAt = at;
-    this.#timer = this.#options.clock.after(Math.max(0, at - this.#options.clock.monotonic()), () => this.#expire());
+    this.#timer = this.#options.clock.after(at - this.#options.clock.monotonic(), () => this.#expire());
   }
 
   #expire(): void {
     this.#timerAt = Number.POSITIVE_INFINITY;
-    const now = this.#options.clock.monotonic();
+    const now = readUntil(this.#options.clock);
     // All sessions of a large service may end together. The rest follows in the next turn.
     const turns = new Turns(this.#options.clock);
     for (let first = this.#byDue.peek(); first !== undefined && first.due <= now && !turns.over; first = this.#byDue.peek()) {
       this.#byDue.remove(first);
-      if (first.at <= now) this.#end(first, now);
+      if (first.at <= now) this.#end(first);
       if (this.#deadlines.get(first.id) === first && first.at < Number.POSITIVE_INFINITY) this.#file(first);
     }
     const next = this.#byDue.peek();
@@ -234,13 +235,13 @@ export class SessionTimers {
     this.#byDue.push(deadline);
   }
 
-  #end(deadline: Deadline, now: Millis): void {
+  #end(deadline: Deadline): void {
     const { id } = deadline;
     deadline.attempts++;
     // The time of the next attempt, if this one fails. When the end of the session is applied, the
     // session is removed here.
     if (deadline.attempts >= destroyAttemptsMax) deadline.at = Number.POSITIVE_INFINITY;
-    else deadline.at = now + destroyBackoff * 2 ** (deadline.attempts - 1);
+    else deadline.at = this.#options.clock.monotonic() + destroyBackoff * 2 ** (deadline.attempts - 1);
     this.#options.logger.log("debug", "Session TTL expired", { session: id });
     this.#options.destroy(id).catch((error: unknown) => {
       this.#options.logger.log("error", "Session destroy failed", { session: id, error: messageOf(error) });

@@ -2,7 +2,6 @@
  * Makes one of the agent's pools from its configuration: the datacenter's ("lan"), or that of the
  * servers of all datacenters ("wan").
  */
-import { pauseAwareClock } from "../../ports/clock.ts";
 import type { StringMap } from "../../types/json.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { FileStore, Logger, Runtime } from "../../ports/mod.ts";
@@ -42,7 +41,7 @@ export function createGossipPool(options: GossipPoolOptions): Pool {
   const self = { name: nodeName, id: nodeId, address: config.advertiseAddr, datacenter };
   return createPool({
     kind,
-    clock: pauseAwareClock(clock),
+    clock,
     random,
     crypto,
     datagrams,

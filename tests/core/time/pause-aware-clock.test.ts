@@ -3,63 +3,105 @@ import { PauseAwareClock } from "../../../core/time/pause-aware-clock.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
-/** A process that can be paused: its timers fire late, and all at once. */
-class StoppableClock extends VirtualClock {
-  #stopped = 0;
-
-  override monotonic(): number {
-    return super.monotonic() + this.#stopped;
-  }
-
-  standStill(time: number): void {
-    this.#stopped += time;
-  }
-}
-
-function listening() {
-  const real = new StoppableClock();
+function start() {
+  const real = new VirtualClock();
   const clock = new PauseAwareClock(real);
-  const fired: number[] = [];
-  return { real, clock, fired, after: (delay: number) => clock.after(delay, () => fired.push(delay)) };
+  /** For each timer that has fired, its delay and the time. */
+  const fired: [number, number][] = [];
+  return { real, clock, fired, after: (delay: number) => clock.after(delay, () => fired.push([delay, real.monotonic()])) };
 }
 
-describe("a clock that judges the silence of others", () => {
-  it("runs as any other while the process runs", async () => {
-    const { real, clock, fired, after } = listening();
+describe("the pause-aware clock", () => {
+  it("fires timers on time while the process runs, and then keeps no timer", async () => {
+    const { real, clock, fired, after } = start();
     for (const delay of [20_000, 300, 0]) after(delay);
-    await real.advance(300);
-    assert.deepEqual(fired, [0, 300]);
-    await real.advance(19_700);
-    assert.deepEqual(fired, [0, 300, 20_000]);
-    assert.equal(clock.monotonic(), 20_000);
-    assert.equal(real.pending, 0);
+    await real.advance(20_000);
+    assert.deepEqual(fired, [
+      [0, 0],
+      [300, 300],
+      [20_000, 20_000],
+    ]);
+    assert.deepEqual([clock.monotonic(), clock.readUntil(), real.pending], [20_000, 20_000, 0]);
   });
 
-  it("does not count the time for which the process was paused", async () => {
-    const { real, fired, after } = listening();
+  it("fires a timer that was due in a pause of an hour half a second after the pause", async () => {
+    const { real, fired, after } = start();
     after(20_000);
-    await real.advance(5000);
-    real.standStill(60_000);
-    await real.advance(15_000);
-    assert.deepEqual(fired, [], "there must be time to read what has arrived");
+    after(3_700_000);
+    real.skip(3_600_000);
+    await real.advance(200_000);
+    assert.deepEqual(fired, [
+      [20_000, 3_600_500],
+      [3_700_000, 3_700_000],
+    ]);
+  });
+
+  it("also delays a timer that is due just after a pause", async () => {
+    const { real, fired, after } = start();
+    after(20_000);
+    real.skip(19_999);
     await real.advance(1000);
-    assert.deepEqual(fired, [20_000]);
+    assert.deepEqual(fired, [[20_000, 20_499]]);
   });
 
-  it("does not stop because a busy process is a little late", async () => {
-    const { real, clock, after } = listening();
+  it("does not take a second pause for the time to read", async () => {
+    const { real, clock, fired, after } = start();
     after(20_000);
-    for (let at = 0; at < 10; at++) {
-      await real.advance(250);
-      real.standStill(100);
-    }
-    assert.equal(clock.monotonic(), 3500);
+    after(50_000);
+    real.skip(30_000);
+    await real.advance(1);
+    real.skip(30_000);
+    await real.advance(39);
+    assert.deepEqual(fired, []);
+    await real.advance(21);
+    assert.deepEqual(fired, [[20_000, 60_041]]);
+    assert.equal(clock.readUntil(), 30_000, "the deadline in the second pause does not count yet");
   });
 
-  it("keeps no timer when nobody waits any more", () => {
-    const { real, after } = listening();
+  it("remembers a pause when its only timer is replaced", async () => {
+    const { real, fired, after } = start();
+    const first = after(20_000);
+    real.skip(30_000);
+    first.cancel();
+    after(-10_000);
+    await real.advance(1000);
+    assert.deepEqual(fired, [[-10_000, 30_500]]);
+  });
+
+  for (const [running, paused] of [
+    [500, 500],
+    [50, 450],
+    [1, 999],
+    [50, 5000],
+  ] as const)
+    it(`never goes back, and bounds the delay, if the process runs for ${running} ms and pauses for ${paused} ms`, async () => {
+      const { real, clock, fired, after } = start();
+      for (const delay of [100, 4000, 30_000]) after(delay);
+      for (let before = 0; real.monotonic() < 60_000; before = clock.readUntil()) {
+        await real.advance(running);
+        real.skip(paused);
+        assert.ok(clock.readUntil() >= before);
+        assert.equal(clock.monotonic(), real.monotonic());
+      }
+      assert.equal(fired.length, 3);
+      for (const [delay, at] of fired) assert.ok(at >= delay && at <= delay + 1000 + 4 * paused, `${delay} fired at ${at}`);
+    });
+
+  it("does not delay timers because a busy process is a little late", async () => {
+    const { real, fired, after } = start();
+    after(1050);
+    for (let at = 0; at < 4; at++) {
+      await real.advance(250);
+      real.skip(100);
+    }
+    assert.deepEqual(fired, [[1050, 1050]]);
+  });
+
+  it("keeps no timer when all are cancelled", async () => {
+    const { real, after } = start();
     const timers = [after(10), after(20)];
     for (const timer of [...timers, ...timers]) timer.cancel();
+    await real.advance(0);
     assert.equal(real.pending, 0);
   });
 });
