@@ -76,8 +76,9 @@ export class OnDemandAgent {
     const { alarms, clock } = this.#options;
     const begun = clock.wall();
     if (alarms.firstDue > begun) return;
+    const deadline = clock.monotonic() + catchUpMax;
     while (alarms.firstDue <= begun) {
-      if (clock.wall() - begun > catchUpMax)
+      if (clock.monotonic() > deadline)
         throw new AgentError("timeout", { message: "The agent is still ending overdue sessions and checks. Try again" });
       await new Promise<void>((resolve) => void clock.after(catchUpPause, resolve));
     }

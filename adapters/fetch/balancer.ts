@@ -22,7 +22,7 @@ export class Endpoint {
   /** Of the round robin. It begins at random, so that clients begin with different ones. */
   credit = Math.random();
   ejectedUntil = 0;
-  answeredAt = 0;
+  answeredAt = -Infinity;
   probing: Promise<unknown> | undefined;
   #failures = 0;
   #ejections = 0;
@@ -43,7 +43,7 @@ export class Endpoint {
   }
 
   eject(): void {
-    const now = Date.now();
+    const now = performance.now();
     // Requests that fail together count once.
     if (now >= this.ejectedUntil) this.ejectedUntil = now + Math.min(ejectionTimeBase * ++this.#ejections, ejectionTimeMax);
   }

@@ -96,12 +96,12 @@ async function attempts(caller: Caller, call: Call): Promise<Response> {
     const request = secure && new Request(`https://${url.hostname}${path}`, init);
     endpoint.active++;
     try {
-      if (!secure && caller.probe && Date.now() - endpoint.answeredAt > quietMax)
+      if (!secure && caller.probe && performance.now() - endpoint.answeredAt > quietMax)
         endpoint.probing ??= caller.probe(endpoint, plan.connectTimeout).finally(() => (endpoint.probing = undefined));
       if (endpoint.probing) await unlessAborted(endpoint.probing, signal);
       const plainUrl = `http://${endpoint.host}${path}`;
       const response = await (request ? secure(service, endpoint, request, plan.connectTimeout) : plain(plainUrl, init));
-      endpoint.answeredAt = Date.now();
+      endpoint.answeredAt = performance.now();
       if (response.status >= 500) endpoint.fail();
       else endpoint.succeed();
       if (isLast || !isIdempotent || !asksForRetry(plan, response.status)) return response;
@@ -143,7 +143,7 @@ function asksForRetry({ destination }: Plan, status: number): boolean {
  */
 async function choose(caller: Caller, { url, plan, init, tried }: Call): Promise<Choice> {
   const key = hashKeyOf(plan.balancer, url, init.headers);
-  const now = Date.now();
+  const now = performance.now();
   let fallback: (Omit<Choice, "endpoint"> & { readonly endpoints: readonly Endpoint[]; readonly isTried: boolean }) | undefined;
   let explain: (() => Promise<unknown>) | undefined;
   for (const target of plan.targets) {

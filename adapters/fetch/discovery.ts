@@ -73,10 +73,10 @@ export class Discovery {
     const last = instances.explanation;
     if (instances.count > 0) return new ConsulError("no-instance", `The service "${target.Service}" has no healthy instance`);
     // In a Worker, the promise of a request that has ended never settles, or workerd rejects it.
-    const isRecent = last && Date.now() - last.at < explanationAgeMax;
+    const isRecent = last && performance.now() - last.at < explanationAgeMax;
     const shared = isRecent && (await within(last.error, explanationAgeMax).catch((error: unknown) => error));
     if (shared instanceof ConsulError) return shared;
-    instances.explanation = { at: Date.now(), error: this.#explainEmpty(target, list) };
+    instances.explanation = { at: performance.now(), error: this.#explainEmpty(target, list) };
     return instances.explanation.error;
   }
 

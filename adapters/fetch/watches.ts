@@ -41,7 +41,7 @@ interface Entry {
   usedAt: number;
 }
 
-const isAlive = (run: Run | undefined): boolean => run !== undefined && Date.now() - run.tickedAt < silenceMax;
+const isAlive = (run: Run | undefined): boolean => run !== undefined && performance.now() - run.tickedAt < silenceMax;
 
 export class Watches {
   readonly #entries = new Map<string, Entry>();
@@ -62,7 +62,7 @@ export class Watches {
    */
   latest<Body, State>(key: string, source: () => Source<Body, State>): State | Promise<State> {
     const entry = this.#entries.get(key) ?? this.#add(key);
-    entry.usedAt = Date.now();
+    entry.usedAt = performance.now();
     const isCurrent = entry.state !== undefined && entry.run?.hasHeard && entry.usedAt - entry.run.tickedAt < silenceMax;
     return isCurrent ? (entry.state as State) : this.#refreshed(entry, source);
   }
@@ -75,9 +75,11 @@ export class Watches {
       if (run?.hasHeard) break;
       const { addresses, timeout } = this.#transport;
       const waitMax = entry.state === undefined ? timeout * addresses.length + tickInterval : refreshWaitMax;
-      const left = Math.min(began, run?.startedAt ?? began) + waitMax - Date.now();
+      const left = Math.min(began, run?.startedAt ?? began) + waitMax - performance.now();
       if (left <= 0) break;
-      await (run ? within(run.heard, Math.min(left, tickInterval)).catch(() => (run!.tickedAt = 0)) : pause(tickInterval));
+      await (run
+        ? within(run.heard, Math.min(left, tickInterval)).catch(() => (run!.tickedAt = -Infinity))
+        : pause(tickInterval));
     }
     if (entry.state !== undefined) return entry.state as State;
     throw entry.failure ?? new ConsulError("unavailable", `The watch of ${source().path} ended without an answer`);
@@ -125,7 +127,13 @@ export class Watches {
     this.#running.add(entry);
     let resolve!: () => void;
     const heard = new Promise<void>((settle) => (resolve = settle));
-    const run: Run = { ending: new AbortController(), startedAt: Date.now(), tickedAt: Date.now(), heard, hasHeard: false };
+    const run: Run = {
+      ending: new AbortController(),
+      startedAt: performance.now(),
+      tickedAt: performance.now(),
+      heard,
+      hasHeard: false,
+    };
     entry.run = run;
     void this.#tick(entry, run);
     void this.#follow(entry, run.ending.signal, source, () => {
@@ -137,7 +145,7 @@ export class Watches {
 
   async #tick(entry: Entry, run: Run): Promise<void> {
     while (entry.run === run) {
-      run.tickedAt = Date.now();
+      run.tickedAt = performance.now();
       if (run.hasHeard && run.tickedAt - entry.usedAt >= this.#idleTimeout) this.#end(entry);
       else await pause(tickInterval, run.ending.signal);
     }

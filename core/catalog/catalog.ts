@@ -47,7 +47,7 @@ import { applyKv } from "./apply/kv.ts";
 import { deregister, findNodeById, register } from "./apply/nodes.ts";
 import type { Answers, Evaluation, LongEvaluation, Query, QueryKind, QueryOf } from "./model/queries.ts";
 import type { CaRecord } from "./model/ca-records.ts";
-import type { AutopilotRecord, CheckRecord, NodeRecord } from "./model/records.ts";
+import type { AutopilotRecord, CheckRecord, LockDelay, NodeRecord } from "./model/records.ts";
 import { CommandRejected } from "./model/command-rejected.ts";
 import { purgeHistory, recordChanges, setHistory, recordLeader } from "./apply/record-changes.ts";
 import { splitCommand } from "./apply/split.ts";
@@ -152,6 +152,11 @@ export class Catalog {
     return this.#tables.sharedRows.evaluations;
   }
 
+  /** The lock-delays that have not ended. A snapshot or a restore replaces this object. */
+  get lockDelays(): { all(): readonly LockDelay[]; begunAt(index: LogIndex): readonly LockDelay[] } {
+    return this.#tables.lockDelays;
+  }
+
   /** How much history may be kept, and how much is. */
   get past(): {
     readonly retention: Retention;
@@ -243,7 +248,6 @@ export class Catalog {
   apply(logIndex: LogIndex, command: Command, isAwaited = true): CommandResult {
     assert(logIndex > this.#logIndex, "commands are applied in the order of the log");
     this.#logIndex = logIndex;
-    if ("now" in command) this.#tables.lockDelays.prune(command.now);
     this.#tables.advance(this.lastIndex, "now" in command ? command.now : 0);
     this.#tables.kv.sweep(sweptPerCommand);
     try {
@@ -274,7 +278,7 @@ export class Catalog {
       case "kv":
         tables.author = command.author;
         // A refused operation has changed nothing, so it needs no journal.
-        return applyKv(tables, index, command.op, command.now) ? took : tookNot;
+        return applyKv(tables, index, command.op) ? took : tookNot;
       case "register":
         tables.journal.begin();
         register(tables, index, command);
@@ -286,7 +290,7 @@ export class Catalog {
       case "sessionCreate":
         return { kind: "session", id: createSession(tables, index, command.session).id };
       case "sessionDestroy":
-        return endSession(tables, index, command.id, command.now, command.locksMax) ? done : tookNot;
+        return endSession(tables, index, command.id, command.locksMax) ? done : tookNot;
       case "txn": {
         tables.author = command.author;
         tables.journal.begin();
@@ -317,6 +321,9 @@ export class Catalog {
       case "aclDelete":
       case "aclBootstrap":
         return applyAcl(tables, index, command) ? took : tookNot;
+      case "lockDelaysEnd":
+        for (const delay of command.delays) tables.lockDelays.end(delay);
+        return done;
       case "tombstonesReap":
         tables.kv.reap(command.index);
         tables.touch(topics.tombstones);

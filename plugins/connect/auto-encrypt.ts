@@ -58,7 +58,8 @@ interface AutoEncryptOptions {
 interface Held {
   readonly rootId: string;
   /** Wall time, because certificates also age while a machine sleeps. */
-  readonly renewAt: Millis;
+  /** The renewal is due when one of the clocks says so: see `Holder`. */
+  readonly renewAt: { readonly monotonic: Millis; readonly wall: Millis };
 }
 
 export class AutoEncrypt {
@@ -123,7 +124,8 @@ export class AutoEncrypt {
     logger.log("info", this.#waiting.aborted ? "renewed the certificate" : "automatically upgraded to TLS");
     this.#waiting.abort();
     onAdopted();
-    return { rootId: roots.activeId, renewAt: clock.wall() + renewalDelay(validity, random) };
+    const delay = renewalDelay(validity, random);
+    return { rootId: roots.activeId, renewAt: { monotonic: clock.monotonic() + delay, wall: clock.wall() + delay } };
   }
 
   /** Resolves when a new certificate is due. Servers that got another root refuse this one. */
@@ -132,7 +134,7 @@ export class AutoEncrypt {
     const cancel = this.#stopping;
     for (;;) {
       await pause(clock, between(random, rootsInterval / 2, rootsInterval), cancel);
-      if (cancel.aborted || clock.wall() >= renewAt) return;
+      if (cancel.aborted || clock.monotonic() >= renewAt.monotonic || clock.wall() >= renewAt.wall) return;
       const read = await store.read<"caRoots">({ kind: "caRoots" }, { consistency: "stale", cancel }).catch(() => undefined);
       if (read?.answer.activeId !== rootId) return;
       this.#options.tls.trustAlso(read.answer.roots.map(({ cert }) => cert));

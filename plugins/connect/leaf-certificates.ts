@@ -93,8 +93,8 @@ export class LeafCertificates {
       const left = deadline - clock.monotonic();
       // A new certificate ends the wait whatever its index is, which a restore may have lowered.
       if (left <= 0 || leaf !== known || leaf.index > (blocking?.minIndex ?? 0))
-        return { leaf, isHit: leaf === known, age: Math.max(0, clock.wall() - signedAt) };
-      const wait = Math.max(1, Math.min(left, glance, renewAt - clock.wall()));
+        return { leaf, isHit: leaf === known, age: clock.monotonic() - signedAt };
+      const wait = Math.max(1, Math.min(left, glance, renewAt - clock.monotonic()));
       await whilePermissionsLast(acl, where, caller, async (cancel) => {
         await cache
           .read<"caRoots">({ kind: "caRoots" }, asked, { minIndex: meta.index, wait, cancel })

@@ -33,8 +33,11 @@ interface Roots {
 interface Held {
   readonly leaf: Leaf;
   readonly rootId: string;
-  readonly signedAt: EpochMillis;
-  renewAt: EpochMillis;
+  /** On the monotonic clock, like `renewAt`, so a wall clock that is set back delays nothing. */
+  readonly signedAt: Millis;
+  renewAt: Millis;
+  /** The certificate also ages while the machine sleeps, and the monotonic clock may stop then. */
+  renewAtWall: EpochMillis;
   /** True once a rotation has moved `renewAt`. */
   isSuperseded: boolean;
 }
@@ -60,9 +63,9 @@ export class Holder {
     const held = this.#held;
     if (held !== undefined && held.rootId !== activeId && !held.isSuperseded) {
       held.isSuperseded = true;
-      held.renewAt = Math.min(held.renewAt, clock.wall() + between(random, 0, spread()));
+      held.renewAt = Math.min(held.renewAt, clock.monotonic() + between(random, 0, spread()));
     }
-    if (held !== undefined && clock.wall() < held.renewAt) return held;
+    if (held !== undefined && clock.monotonic() < held.renewAt && clock.wall() < held.renewAtWall) return held;
     this.#renewing ??= this.#renew(activeId).finally(() => {
       this.#renewing = undefined;
     });
@@ -73,15 +76,16 @@ export class Holder {
     const { clock, random, logger, sign } = this.#options;
     try {
       const leaf = await sign();
-      const signedAt = clock.wall();
-      this.#held = { leaf, rootId, signedAt, renewAt: signedAt + renewalDelay(leaf, random), isSuperseded: false };
+      const [signedAt, delay] = [clock.monotonic(), renewalDelay(leaf, random)];
+      this.#held = { leaf, rootId, signedAt, renewAt: signedAt + delay, renewAtWall: clock.wall() + delay, isSuperseded: false };
       return this.#held;
     } catch (error) {
       if (error instanceof AgentError && error.code === "permission-denied") this.#held = undefined;
       const held = this.#held;
       if (held === undefined || clock.wall() >= held.leaf.notAfter) throw error;
       logger.log("warn", "cannot renew a certificate, which is still valid", { uri: held.leaf.uri, error: messageOf(error) });
-      held.renewAt = Math.min(held.leaf.notAfter, clock.wall() + between(random, retryMin, retryMax));
+      held.renewAt = clock.monotonic() + Math.min(held.leaf.notAfter - clock.wall(), between(random, retryMin, retryMax));
+      held.renewAtWall = held.leaf.notAfter;
       return held;
     }
   }

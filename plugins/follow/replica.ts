@@ -73,6 +73,8 @@ export class Replica {
   readonly #starting: Set<number>;
   readonly #failures = new Map<number, string>();
   #firstContactEnd: Millis = Number.POSITIVE_INFINITY;
+  /** The wall time at which the monotonic clock showed 0, as it seemed at the start. */
+  #origin: EpochMillis = 0;
   #running: Promise<void> | undefined;
   #saving: Promise<void> = Promise.resolve();
   /** Counts the times that rows have changed in more than one transaction. */
@@ -104,6 +106,9 @@ export class Replica {
       // The file says first that no row is valid, in case the agent is killed during the removal.
       await server.files.put(fileName, utf8(JSON.stringify({ settings: "", streams: [] })));
     }
+    // No saved time may lie in the future, also if the wall clock was set back.
+    const latest = Math.max(runtime.clock.wall(), ...this.#progress.map((progress) => progress?.contact ?? 0));
+    this.#origin = latest - runtime.clock.monotonic();
     this.#firstContactEnd = runtime.clock.monotonic() + firstContactMax;
     this.#running = this.#run(saved?.settings !== this.#digest);
   }
@@ -118,10 +123,15 @@ export class Replica {
     return !isStarting && !this.#progress.includes(null);
   }
 
+  /** A time that can be saved like wall time, but follows no step of the wall clock. */
+  #now(): EpochMillis {
+    return this.#origin + this.#options.runtime.clock.monotonic();
+  }
+
   /** The time since all rows were known to be current. */
   get age(): Millis {
     const oldest = Math.min(...this.#progress.map((progress) => progress?.contact ?? 0));
-    return Math.max(0, Math.ceil(this.#options.runtime.clock.wall() - oldest));
+    return Math.max(0, Math.ceil(this.#now() - oldest));
   }
 
   /** Waits a while for the rows. Resolves with the reason if they still cannot be read. */
@@ -153,10 +163,10 @@ export class Replica {
     return this.#retrying(at, async () => {
       const { origin, runtime } = this.#options;
       const known = this.#progress[at] ?? undefined;
-      needsState ||= known === undefined || runtime.clock.wall() - known.compared > comparisonInterval;
+      needsState ||= known === undefined || this.#now() - known.compared > comparisonInterval;
       const waits = blocks;
       blocks = false;
-      const asked = runtime.clock.wall();
+      const asked = this.#now();
       const batch = await origin
         .read(stream, needsState ? undefined : known, waits, this.#cancel)
         .catch(async (error: unknown) => {
@@ -173,7 +183,7 @@ export class Replica {
         if (!needsState) return "again";
       }
       // A state is as old as its request, however long the transfer takes.
-      const contact = (waits && !needsState ? runtime.clock.wall() : asked) - batch.age;
+      const contact = (waits && !needsState ? this.#now() : asked) - batch.age;
       if (needsState || known === undefined) await this.#load(stream, at, batch, contact);
       else {
         // If this throws, the rows may be half written, and only the state can repair them.
@@ -184,7 +194,7 @@ export class Replica {
       blocks = batch.isLast;
       if (batch.isLast) this.#starting.delete(at);
       // A proxy with a cache may answer at once, however often it is asked.
-      if (waits && runtime.clock.wall() - asked < retryFirst && batch.cursor.index === known?.index)
+      if (waits && this.#now() - asked < retryFirst && batch.cursor.index === known?.index)
         await pause(runtime.clock, retryFirst, this.#cancel);
       return "again";
     });
@@ -216,7 +226,7 @@ export class Replica {
     const { server, settings, runtime } = this.#options;
     const wanted = await inTurns(runtime.clock, operationsOf(changes(), settings));
     const ops = inOrder(await inTurns(runtime.clock, difference(server.catalog, stream, wanted)));
-    await this.#apply(at, ops, { ...cursor, contact, compared: runtime.clock.wall() });
+    await this.#apply(at, ops, { ...cursor, contact, compared: this.#now() });
   }
 
   /** Returns false if the changes do not tell what became of the rows. */

@@ -13,13 +13,15 @@ const suiteWorker = `import { createRendezvous, durableObjectStorage } from "pro
 export class RendezvousObject {
   audit = [];
   now = 0;
+  elapsed = 0;
   constructor(state) {
     this.storage = durableObjectStorage(state.storage);
     const audit = (event, fields) => this.audit.push({ event, ...fields });
-    this.opened = createRendezvous({ ...${JSON.stringify(suiteOptions)}, storage: this.storage, audit, now: () => this.now });
+    this.opened = createRendezvous({ ...${JSON.stringify(suiteOptions)}, storage: this.storage, audit, now: () => this.now, monotonic: () => this.elapsed });
   }
   async fetch(request) {
     if (request.url.endsWith("/inspect")) return Response.json({ audit: this.audit, stored: [...await this.storage.list("")] });
+    this.elapsed += Math.max(0, Number(request.headers.get("now")) - this.now);
     this.now = Number(request.headers.get("now"));
     return (await this.opened).fetch(request, request.headers.get("from"));
   }

@@ -1,7 +1,12 @@
-/** An agent that was paused does not take its own silence for that of others. */
+/** The timeouts of an agent whose process is paused, or whose wall clock is set. */
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { assert, describe, it } from "../support/harness.ts";
 import { RunningAgent } from "../support/program.ts";
+import { insist } from "../support/wait-limit.ts";
 
 /** A session ends at twice its TTL, in seconds. */
 const ttl = 5;
@@ -30,5 +35,52 @@ describe("a server that was paused for longer than sessions live", () => {
     assert.deepEqual([...statuses], [200]);
     assert.equal((JSON.parse((await agent.request("GET", "/v1/kv/lock")).body) as { Session?: string }[])[0]?.Session, id);
     await agent.stop();
+  });
+});
+
+describe("an agent that runs for 50 ms and is paused for 450 ms, again and again", () => {
+  it("marks a check critical whose TTL is over", async () => {
+    const agent = await RunningAgent.start();
+    await agent.request("PUT", "/v1/agent/check/register", JSON.stringify({ Name: "ttl", TTL: "2s", Status: "passing" }));
+    let isCritical = false;
+    const said = agent.said(/Check missed TTL/).finally(() => (isCritical = true));
+    const overload = async (): Promise<void> => {
+      while (!isCritical) {
+        agent.signal("SIGSTOP");
+        await pause(450);
+        agent.signal("SIGCONT");
+        await pause(50);
+      }
+    };
+    await Promise.all([said, overload()]);
+    await agent.stop();
+  });
+});
+
+/** The program `faketime` knows where its library is. */
+const libfaketime = spawnSync("faketime", ["-m", "now", "printenv", "LD_PRELOAD"], { encoding: "utf8" }).stdout?.trim();
+
+describe("a server whose wall clock is set", { skip: !libfaketime && "libfaketime is not installed" }, () => {
+  it("keeps a lock-delay for its duration, after a step forwards or backwards", async () => {
+    const folder = mkdtempSync(join(tmpdir(), "wall-clock-"));
+    const file = join(folder, "offset");
+    writeFileSync(file, "+0");
+    const env = { LD_PRELOAD: libfaketime, FAKETIME_TIMESTAMP_FILE: file, FAKETIME_CACHE_DURATION: "1", DONT_FAKE_MONOTONIC: "1" };
+    const agent = await RunningAgent.start({ env });
+    const put = async (path: string, body = "") => JSON.parse((await agent.request("PUT", `/v1/${path}`, body)).body);
+    const shownOffset = async (): Promise<number> =>
+      Date.parse((await agent.request("GET", "/v1/status/leader")).headers.date ?? "") - Date.now();
+    for (const seconds of [3600, 0]) {
+      const [old, next] = [await put("session/create", '{"LockDelay":"3s"}'), await put("session/create")];
+      assert.equal(await put(`kv/${seconds}?acquire=${old.ID}`), true);
+      const begun = performance.now();
+      await put(`session/destroy/${old.ID}`);
+      writeFileSync(file, `+${seconds}`);
+      await insist(shownOffset, (offset) => Math.abs(offset - seconds * 1000) < 60_000);
+      await insist(() => put(`kv/${seconds}?acquire=${next.ID}`), (isTaken) => isTaken === true);
+      assert.ok(performance.now() - begun >= 3000);
+    }
+    await agent.stop();
+    rmSync(folder, { recursive: true });
   });
 });

@@ -136,6 +136,7 @@ const commands: { readonly [Kind in Command["kind"]]: (snapshot: Bytes) => reado
       },
     ],
   ],
+  lockDelaysEnd: () => [[{ kind: "lockDelaysEnd", delays: [{ index: 1, duration: 15_000 }] }]],
   tombstonesReap: () => [[{ kind: "tombstonesReap", index: 1_000_000 }]],
   autopilot: () => [[{ kind: "autopilot", settings: autopilot, index: undefined }]],
   kvHistorySet: () => [[{ kind: "kvHistorySet", prefix: "a", isEnabled: true }]],

@@ -11,12 +11,13 @@ import {
   logMutations,
   mutated,
   mutations,
+  timeoutMutations,
   viewMutations,
 } from "./mutants.ts";
 
 const lists = [mutations, diskMutations, logMutations, driverMutations, agentMutations, identityMutations, viewMutations];
 
 it("the text that each planted error replaces is in its file exactly once", () => {
-  for (const mutation of [...lists, copyMutations, bootstrapMutations, gossipMutations].flat())
+  for (const mutation of [...lists, copyMutations, timeoutMutations, bootstrapMutations, gossipMutations].flat())
     assert.doesNotThrow(() => mutated(mutation));
 });

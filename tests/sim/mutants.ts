@@ -258,7 +258,13 @@ export const mutations: readonly Mutation[] = [
     "this.#timers.add(session);\n      // The leader that began",
     "// The leader that began",
   ),
-  one("no lock delay", "core/catalog/apply/sessions.ts", "if (delay > 0) tables.lockDelays.set(key, now + delay);", ""),
+  one(
+    "a lock-delay is counted in seconds",
+    "core/agent/leader/lock-delays.ts",
+    "clock.monotonic() + delay.duration",
+    "clock.monotonic() + delay.duration / 1000",
+  ),
+  one("no lock delay", "core/catalog/apply/sessions.ts", "tables.lockDelays.add(key, delay);", ""),
   one(
     "half a transaction",
     "core/catalog/catalog.ts",
@@ -523,6 +529,59 @@ export const copyMutations: readonly Mutation[] = [
   one("a moved voter counts in a majority", "core/raft/quorum.ts", "address !== server.address;", "false;"),
   one("all voters elect although the originals may run", "core/peers/link.ts", "this.#options.onTimeout();", ""),
   one("a follower does not compare committed entries", "core/raft/replication.ts", "checkAppend(raft, message);", ""),
+];
+
+const pauseAwareClock = "core/time/pause-aware-clock.ts";
+const lockDelayTimers = "core/agent/leader/lock-delays.ts";
+
+/** Errors that let a timeout end too early, or never (timeout-swarm.ts). */
+export const timeoutMutations: readonly Mutation[] = [
+  one(
+    "the clock subtracts the time for reading",
+    pauseAwareClock,
+    "return this.#clock.monotonic();",
+    "return this.#clock.monotonic() - (this.#unread.length > 0 ? readingTime : 0);",
+  ),
+  one(
+    "each pause begins the time for reading again",
+    pauseAwareClock,
+    "pauseMin) this.#resumedAt = now;",
+    "pauseMin) [this.#resumedAt, this.#unread] = [now, []];",
+  ),
+  one(
+    "timers fire before the sockets are read",
+    pauseAwareClock,
+    "else this.#deferred.add(waiter);",
+    "else { this.#readUntil = this.monotonic(); waiter.fire(); }",
+  ),
+  one("each stall extends a suspicion", "core/swim/stall.ts", "postponementsMax = 3", "postponementsMax = Infinity"),
+  one(
+    "a server without a vote keeps its leader",
+    "core/raft/election.ts",
+    "if (raft.leader !== undefined) raft.becomeFollower(raft.term, undefined);",
+    "",
+  ),
+  {
+    name: "a lock-delay is measured with the wall clock",
+    file: lockDelayTimers,
+    edits: [
+      ["clock.monotonic() + delay.duration", "clock.wall() + delay.duration"],
+      ["const now = clock.monotonic();", "const now = clock.wall();"],
+      ["new Deadlines(clock,", "new Deadlines({ ...clock, monotonic: clock.wall },"],
+    ],
+  },
+  one(
+    "a new leader begins each lock-delay again",
+    lockDelayTimers,
+    "this.#ends.get(name) ?? now + delay.duration",
+    "now + delay.duration",
+  ),
+  one(
+    "a new leader knows of no lock-delay",
+    lockDelayTimers,
+    "for (const delay of catalog.lockDelays.all()) this.#watch(delay);",
+    "",
+  ),
 ];
 
 const healthViews = "core/agent/client/health-views.ts";

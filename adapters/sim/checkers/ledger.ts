@@ -27,6 +27,7 @@
  *   a stale read is an earlier state  what the key was at the index that the server says it has; and
  *   stale reads do not go back     on one server, as long as it runs
  *   a session lives for its TTL    after it was created or renewed, unless a client ends it
+ *   a lock-delay lasts its duration  from the end of its session, whatever the wall clocks and leaders do
  *   locks go with their session    however it ended: when that is applied it holds nothing any more
  *   transactions are atomic        all of it or nothing, here and in what clients are told
  *   naive model                    the catalog answers what a few lines of Maps answer (naive-store.ts)
@@ -37,7 +38,7 @@
 import { decode } from "../../../core/codec/cbor.ts";
 import type { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../core/catalog/model/commands.ts";
-import type { KvRecord } from "../../../core/catalog/model/records.ts";
+import type { KvRecord, LockDelay } from "../../../core/catalog/model/records.ts";
 import type { HardState, LogEntry } from "../../../core/ports/storage.ts";
 import { decodeConfiguration } from "../../../core/raft/membership.ts";
 import { entryCommand, entryConfiguration, type RaftMessage } from "../../../core/raft/messages.ts";
@@ -113,6 +114,8 @@ export class Ledger {
   /** The indexes at which any server has captured its state for a snapshot. */
   readonly captured: Set<LogIndex> = new Set();
   readonly changes: ChangeReader = new ChangeReader(this.#naive);
+  /** When the end of a session was first applied, by its index. */
+  readonly #endedAt = new Map<LogIndex, Millis>();
   readonly #promisedUntil = new Map<string, Millis>();
   #voters: readonly NodeId[] | undefined;
   hashesCompared = 0;
@@ -291,9 +294,20 @@ export class Ledger {
   }
 
   /** A session's end is applied for the first time. */
-  ended(session: string, now: Millis): void {
+  ended(session: string, index: LogIndex, now: Millis): void {
+    this.#endedAt.set(index, now);
     const until = this.#promisedUntil.get(session) ?? 0;
     check(now >= until, "a session lives for its TTL", () => `${session} ends at ${now}, it was promised to live until ${until}`);
+  }
+
+  /** The end of a lock-delay is applied for the first time. */
+  delayEnded({ index, duration }: LockDelay, now: Millis): void {
+    const lasted = now - (this.#endedAt.get(index) ?? now);
+    check(
+      lasted >= duration * (1 - clockSpreadMax),
+      "a lock-delay lasts its duration",
+      () => `one of ${duration} ms ends after ${lasted} ms`,
+    );
   }
 
   /** A read that began when `floor` was acknowledged is answered from a state at `index`. */

@@ -5,8 +5,7 @@
  */
 import type { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, KvOp, TxnOp } from "../../../core/catalog/model/commands.ts";
-import { lockDelayMax } from "../../../core/catalog/tables/lock-delays.ts";
-import type { KvRecord } from "../../../core/catalog/model/records.ts";
+import type { KvRecord, LockDelay } from "../../../core/catalog/model/records.ts";
 import { text } from "../../../core/types/bytes.ts";
 import type { LogIndex } from "../../../core/types/ids.ts";
 import { check } from "./violation.ts";
@@ -31,14 +30,12 @@ interface Version {
 export class NaiveStore {
   #rows = new Map<string, Row>();
   readonly #sessions = new Map<string, Session>();
-  readonly #lockedOutUntil = new Map<string, number>();
+  readonly #lockedOut = new Map<string, LockDelay>();
   /** The earlier records of each key, oldest first. */
   readonly #versions = new Map<string, Version[]>();
 
   /** Applies the command here, and compares with what the catalog answered and now holds. */
   check(index: LogIndex, command: Command, answer: string, catalog: Catalog): void {
-    if ("now" in command)
-      for (const [key, until] of this.#lockedOutUntil) if (until <= command.now) this.#lockedOutUntil.delete(key);
     const before = new Map(this.#rows);
     const expected = this.#apply(index, command);
     if (expected === undefined) return;
@@ -96,7 +93,7 @@ export class NaiveStore {
   #apply(index: LogIndex, command: Command): string | undefined {
     switch (command.kind) {
       case "kv":
-        return this.#kv(index, command.op, command.now);
+        return this.#kv(index, command.op);
       case "txn":
         return this.#txn(index, command.ops);
       case "sessionCreate": {
@@ -112,10 +109,15 @@ export class NaiveStore {
           if (row.holder !== command.id || session === undefined) continue;
           if (session.behavior === "delete") this.#rows.delete(key);
           else this.#rows.set(key, { ...row, modify: index, holder: undefined });
-          if (session.lockDelay > 0) this.#lockedOutUntil.set(key, command.now + session.lockDelay);
+          if (session.lockDelay > 0) this.#lockedOut.set(key, { index, duration: session.lockDelay });
         }
         return "done";
       }
+      case "lockDelaysEnd":
+        for (const [key, held] of this.#lockedOut)
+          if (command.delays.some((delay) => delay.index === held.index && delay.duration === held.duration))
+            this.#lockedOut.delete(key);
+        return "done";
       case "barrier":
         return "done";
       default:
@@ -123,7 +125,7 @@ export class NaiveStore {
     }
   }
 
-  #kv(index: LogIndex, op: KvOp, now: number): string | undefined {
+  #kv(index: LogIndex, op: KvOp): string | undefined {
     if (op.op === "deleteTree") return undefined;
     const row = this.#rows.get(op.key);
     switch (op.op) {
@@ -139,22 +141,13 @@ export class NaiveStore {
         this.#rows.delete(op.key);
         return "took";
       case "acquire":
-        if (this.#isLockedOut(op.key, now)) return "took not";
+        if (this.#lockedOut.has(op.key)) return "took not";
         if (!this.#sessions.has(op.session)) return "rejected";
         if (row?.holder !== undefined && row.holder !== op.session) return "took not";
         return this.#put(op.key, text(op.value), index, op.session, (row?.lockIndex ?? 0) + (row?.holder === undefined ? 1 : 0));
       case "release":
         return row?.holder === op.session ? this.#put(op.key, text(op.value), index, undefined, row.lockIndex) : "took not";
     }
-  }
-
-  /**
-   * The rest of a delay is never longer than the longest delay. If it seems to be, clocks differ,
-   * and the key is free.
-   */
-  #isLockedOut(key: string, now: number): boolean {
-    const left = (this.#lockedOutUntil.get(key) ?? 0) - now;
-    return left > 0 && left <= lockDelayMax;
   }
 
   /** All or none of the verbs that the clients use; undefined for others. */

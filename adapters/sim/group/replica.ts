@@ -451,8 +451,10 @@ export class Replica {
     const command = entry.type === entryCommand ? (decode(entry.data) as Command) : undefined;
     const result = command === undefined ? undefined : this.catalog.apply(entry.index, command);
     if (command !== undefined && result !== undefined) this.#leaderRoutines.onApplied(command, result);
-    if (command?.kind === "sessionDestroy" && entry.index > group.ledger.applied.length)
-      group.ledger.ended(command.id, group.now);
+    const isFirst = entry.index > group.ledger.applied.length;
+    if (isFirst && command?.kind === "sessionDestroy") group.ledger.ended(command.id, entry.index, group.now);
+    if (isFirst && command?.kind === "lockDelaysEnd")
+      for (const delay of command.delays) group.ledger.delayEnded(delay, group.now);
     this.catalog.watches.flush();
     group.ledger.took(id, this.machine.term, entry, result, this.catalog, entry.index <= this.#unwrittenTo);
     return result;

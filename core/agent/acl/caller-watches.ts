@@ -5,7 +5,11 @@
 import type { Caller } from "../../acl/acl.ts";
 import { type Clock, runSoon, type Timer } from "../../ports/clock.ts";
 import { inTurns } from "../../time/turns.ts";
+import type { Millis } from "../../types/ids.ts";
 import type { Steps } from "../../types/steps.ts";
+
+/** Timers do not follow the wall clock, so a step past an expiry is noticed within this time. */
+const expiryWaitMax: Millis = 60_000;
 
 export interface CallerWatchesOptions {
   readonly clock: Clock;
@@ -78,13 +82,13 @@ export class CallerWatches {
     }
   }
 
-  /** Looks at the wall clock again after each wait, because it may have been set back. */
+  /** Looks at the wall clock again after each wait, because it may have been set. */
   #awaitExpiry(watched: Watched): void {
     const { clock } = this.#options;
     const expires = watched.caller.grants?.token.expires;
     if (expires === undefined) return;
     const left = expires - clock.wall();
-    if (left > 0) watched.expiry = clock.after(left, () => this.#awaitExpiry(watched));
+    if (left > 0) watched.expiry = clock.after(Math.min(left, expiryWaitMax), () => this.#awaitExpiry(watched));
     else this.check();
   }
 }

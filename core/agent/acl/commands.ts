@@ -60,6 +60,7 @@ export function needsOfCommand(
     case "restoreChunk":
     case "restoreEnd":
     case "restoreDiscard":
+    case "lockDelaysEnd":
     case "tombstonesReap":
       throw onlyForServers(command.kind);
     default:

@@ -9,6 +9,7 @@
  *   reconcile.ts    gossip's members appear in the catalog, failed ones turn critical, gone ones leave
  *   identities.ts   who holds a node ID or name, whatever gossip claims
  *   sessions.ts     a session ends when its time is over
+ *   lock-delays.ts  so does a lock-delay
  *   tombstones.ts   deleted keys are forgotten after 15 minutes
  *   autopilot.ts    which servers are added to the Raft configuration, get a vote, or are removed
  *   health.ts       the health of the servers
@@ -32,6 +33,7 @@ import type { Autopilot } from "./autopilot.ts";
 import type { HealthWatch } from "./health.ts";
 import type { Identities } from "./identities.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
+import { LockDelayTimers } from "./lock-delays.ts";
 import { Reconciliation, type ReconciliationOptions } from "./reconcile.ts";
 import type { Sessions } from "./sessions.ts";
 import { Tombstones } from "./tombstones.ts";
@@ -67,6 +69,7 @@ export interface LeaderOptions {
 export class Leader {
   readonly #options: LeaderOptions;
   readonly #reconciliation: Reconciliation;
+  readonly #lockDelays: LockDelayTimers;
   readonly #tombstones: Tombstones;
   readonly #barriers: Counter;
   readonly #barrierTime: Sample;
@@ -86,6 +89,7 @@ export class Leader {
     this.#barriers = metrics.counter("raft.barrier");
     this.#barrierTime = metrics.sample("leader.barrier");
     this.#reconciliation = new Reconciliation(options);
+    this.#lockDelays = new LockDelayTimers(options);
     this.#tombstones = new Tombstones(options);
   }
 
@@ -178,6 +182,7 @@ export class Leader {
     const { catalog, sessions, config } = this.#options;
     if (config.snapshotCopy) return;
     sessions.start();
+    this.#lockDelays.start();
     for (const routine of this.#options.routines()) void this.#logFailure("start", () => routine.start?.());
     this.#tombstones.note(catalog.lastIndex);
     this.#reconciliation.start();
@@ -214,6 +219,7 @@ export class Leader {
     this.#reconciliation.stop();
     this.#tombstones.clear();
     sessions.stop();
+    this.#lockDelays.stop();
     for (const routine of this.#options.routines()) void this.#logFailure("stop", () => routine.stop?.());
     autopilot.stop();
     health.stop();
@@ -232,6 +238,7 @@ export class Leader {
 
   /** Called for each command as it is applied, with what it answered. */
   onApplied(command: Command, result: CommandResult): void {
+    this.#lockDelays.onApplied(command.kind === "lockDelaysEnd" ? command.delays : undefined);
     if (!this.#leading) return;
     const { sessions, catalog } = this.#options;
     // This is the index that clients and tombstones use. After a restore, it is ahead of the log.

@@ -42,7 +42,7 @@ export function putCheck(tables: Tables, index: LogIndex, node: string, fields: 
   };
   // Do this even when nothing has changed: because of a race, a session may have been created since
   // on this critical check.
-  if (check.status === "critical") endSessionsOfCheck(tables, index, node, check.checkId, now);
+  if (check.status === "critical") endSessionsOfCheck(tables, index, node, check.checkId);
   if (before !== undefined && sameCheck(before, check)) return;
   shareCheckFields(check, service);
   tables.checks.put(check);
@@ -60,10 +60,10 @@ export function putCheck(tables: Tables, index: LogIndex, node: string, fields: 
 }
 
 /** Deletes a check, which ends the sessions that depend on it. Harmless for an unknown check. */
-export function deleteCheck(tables: Tables, index: LogIndex, node: string, checkId: string, now: LeaderTime): void {
+export function deleteCheck(tables: Tables, index: LogIndex, node: string, checkId: string): void {
   const check = tables.checks.delete(foldedKey(node, checkId));
   if (check === undefined) return;
   tables.note({ kind: "check", before: check, after: undefined });
   markCheck(tables, check, index);
-  endSessionsOfCheck(tables, index, node, checkId, now);
+  endSessionsOfCheck(tables, index, node, checkId);
 }

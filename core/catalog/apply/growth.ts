@@ -44,6 +44,7 @@ export function growsState(tables: Tables, rows: Rows, command: Command): boolea
     case "deregister":
     case "sessionDestroy":
     case "coordinates":
+    case "lockDelaysEnd":
     case "tombstonesReap":
     case "autopilot":
     case "barrier":

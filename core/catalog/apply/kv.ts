@@ -14,7 +14,7 @@ import { unreachable } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { goQuote } from "../../go/text.ts";
 import type { KvOp } from "../model/commands.ts";
-import type { KvRecord, LeaderTime, SessionRecord } from "../model/records.ts";
+import type { KvRecord, SessionRecord } from "../model/records.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
@@ -27,7 +27,7 @@ export type KvWrite = { readonly key: string; readonly value: Bytes; readonly fl
  * Applies one operation. True when it took effect. A {@link HttpError} is thrown before anything is
  * changed.
  */
-export function applyKv(tables: Tables, index: LogIndex, op: KvOp, now: LeaderTime): boolean {
+export function applyKv(tables: Tables, index: LogIndex, op: KvOp): boolean {
   if (op.op !== "deleteTree" && op.key === "") throw new CommandRejected("Must provide key");
   switch (op.op) {
     case "set":
@@ -36,7 +36,7 @@ export function applyKv(tables: Tables, index: LogIndex, op: KvOp, now: LeaderTi
     case "cas":
       return setKeyIf(tables, index, op, op.index);
     case "acquire":
-      if (tables.lockDelays.holds(op.key, now)) return false;
+      if (tables.lockDelays.holds(op.key)) return false;
       return lockKey(tables, index, op, op.session);
     case "release":
       return unlockKey(tables, index, op, op.session);

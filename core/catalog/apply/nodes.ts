@@ -13,7 +13,7 @@ import { deleteCheck, putCheck } from "./checks.ts";
 import type { DeregisterCommand, RegisterCommand } from "../model/commands.ts";
 import { sameNode } from "../model/equal.ts";
 import { markNode } from "../tables/invalidation.ts";
-import type { LeaderTime, NodeRecord, ServiceFields } from "../model/records.ts";
+import type { NodeRecord, ServiceFields } from "../model/records.ts";
 import { CommandRejected, refusingWith } from "../model/command-rejected.ts";
 import { deleteService, putService } from "./services.ts";
 import { endSessionsOfNode } from "./sessions.ts";
@@ -39,7 +39,7 @@ export function register(tables: Tables, index: LogIndex, command: RegisterComma
   if (changes)
     refusingWith(
       (text) => `failed inserting node: ${text}`,
-      () => putNode(tables, index, node, command.now),
+      () => putNode(tables, index, node),
     );
   if (service !== undefined) {
     refusingWith(
@@ -66,14 +66,14 @@ export function nodeOf({ id, node, address, datacenter, taggedAddresses, nodeMet
 
 export function deregister(tables: Tables, index: LogIndex, command: DeregisterCommand): void {
   if (command.node === "") throw new CommandRejected("Must provide node");
-  const { node, serviceId, checkId, now } = command;
-  if (serviceId !== undefined && serviceId !== "") deleteService(tables, index, node, serviceId, now);
-  else if (checkId !== undefined && checkId !== "") deleteCheck(tables, index, node, checkId, now);
-  else deleteNode(tables, index, node, now);
+  const { node, serviceId, checkId } = command;
+  if (serviceId !== undefined && serviceId !== "") deleteService(tables, index, node, serviceId);
+  else if (checkId !== undefined && checkId !== "") deleteCheck(tables, index, node, checkId);
+  else deleteNode(tables, index, node);
 }
 
 /** Registers or updates a node. The same registration again changes nothing. */
-export function putNode(tables: Tables, index: LogIndex, node: NodeFields, now: LeaderTime): void {
+export function putNode(tables: Tables, index: LogIndex, node: NodeFields): void {
   let before = tables.nodes.get(foldedKey(node.node));
   if (node.id !== "") {
     const owner = findNodeById(tables, node.id);
@@ -81,7 +81,7 @@ export function putNode(tables: Tables, index: LogIndex, node: NodeFields, now: 
       const taken = nameTaken(tables, node, false);
       if (taken !== undefined)
         throw new CommandRejected(`Error while renaming Node ID: ${goQuote(node.id)} (${node.address}): ${taken}`);
-      deleteNode(tables, index, owner.node, now);
+      deleteNode(tables, index, owner.node);
       before = owner;
     } else if (owner !== undefined) before = owner;
     else {
@@ -100,12 +100,12 @@ export function putNode(tables: Tables, index: LogIndex, node: NodeFields, now: 
 }
 
 /** Deletes a node with everything on it. Harmless for an unknown node. */
-export function deleteNode(tables: Tables, index: LogIndex, name: string, now: LeaderTime): void {
+export function deleteNode(tables: Tables, index: LogIndex, name: string): void {
   const folded = foldedKey(name);
   const node = tables.nodes.get(folded);
   if (node === undefined) return;
-  for (const service of tables.services.rows(folded)) deleteService(tables, index, name, service.id, now);
-  for (const check of tables.checks.rows(folded)) deleteCheck(tables, index, name, check.checkId, now);
+  for (const service of tables.services.rows(folded)) deleteService(tables, index, name, service.id);
+  for (const check of tables.checks.rows(folded)) deleteCheck(tables, index, name, check.checkId);
   for (const entry of tables.coordinates.rows(folded)) {
     tables.coordinates.delete(foldedKey(entry.node, entry.segment));
     tables.bump(topics.coordinates, index);
@@ -115,7 +115,7 @@ export function deleteNode(tables: Tables, index: LogIndex, name: string, now: L
   tables.note({ kind: "node", before: node, after: undefined });
   tables.bump(topics.nodeExtinctions, index);
   markNode(tables, name, index);
-  endSessionsOfNode(tables, index, name, now);
+  endSessionsOfNode(tables, index, name);
 }
 
 export function findNodeById(tables: Tables, id: string): NodeRecord | undefined {

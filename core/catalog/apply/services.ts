@@ -3,7 +3,7 @@ import type { LogIndex } from "../../types/ids.ts";
 import { deleteCheck } from "./checks.ts";
 import { sameService } from "../model/equal.ts";
 import { markService } from "../tables/invalidation.ts";
-import type { LeaderTime, ServiceFields, ServiceRecord } from "../model/records.ts";
+import type { ServiceFields, ServiceRecord } from "../model/records.ts";
 import { missingNode, CommandRejected } from "../model/command-rejected.ts";
 import { shareServiceFields } from "../model/shared-fields.ts";
 import { foldedKey } from "../tables/table.ts";
@@ -57,11 +57,11 @@ export function putService(tables: Tables, index: LogIndex, node: string, fields
  * Deletes a service with its checks, which ends the sessions that depend on them. Harmless for an
  * unknown service.
  */
-export function deleteService(tables: Tables, index: LogIndex, node: string, id: string, now: LeaderTime): void {
+export function deleteService(tables: Tables, index: LogIndex, node: string, id: string): void {
   const service = tables.services.get(foldedKey(node, id));
   if (service === undefined) return;
   for (const check of tables.checks.by("instance", foldedKey(node), foldedKey(id))) {
-    deleteCheck(tables, index, node, check.checkId, now);
+    deleteCheck(tables, index, node, check.checkId);
   }
   // Consul 1.8 raises the index of the checks here even when there were none.
   tables.bump(topics.checks, index);

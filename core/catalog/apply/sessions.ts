@@ -11,10 +11,9 @@
 import type { LogIndex } from "../../types/ids.ts";
 import type { NewSession } from "../model/commands.ts";
 import { deleteKey, dropLock, findSession } from "./kv.ts";
-import { lockDelayMax } from "../tables/lock-delays.ts";
 import { markCheck } from "../tables/invalidation.ts";
 import { deletePreparedQuery } from "./prepared-queries.ts";
-import type { CheckRecord, CheckStatus, LeaderTime, SessionRecord } from "../model/records.ts";
+import type { CheckRecord, CheckStatus, SessionRecord } from "../model/records.ts";
 import { missingNode, CommandRejected } from "../model/command-rejected.ts";
 import { foldedKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
@@ -73,48 +72,42 @@ function setSessionChecks(
  * Ends a session. Harmless for an unknown session. False when it held more than `locksMax` locks:
  * so many are released, and the session is still there.
  */
-export function endSession(
-  tables: Tables,
-  index: LogIndex,
-  id: string,
-  now: LeaderTime,
-  locksMax = Number.POSITIVE_INFINITY,
-): boolean {
+export function endSession(tables: Tables, index: LogIndex, id: string, locksMax = Number.POSITIVE_INFINITY): boolean {
   const session = findSession(tables, id);
   if (session === undefined) return true;
   const held = tables.kv.heldBy(session.id, locksMax + 1);
   if (held.length > locksMax) {
     if (session.isEnding !== true) tables.sessions.put({ ...session, isEnding: true });
-    releaseLocks(tables, index, session, held.slice(0, locksMax), now);
+    releaseLocks(tables, index, session, held.slice(0, locksMax));
     return false;
   }
   tables.sessions.delete(idKey(session.id));
   tables.note({ kind: "session", before: session, after: undefined });
   for (const checkId of checksOf(session)) tables.sessionChecks.delete(foldedKey(session.node, checkId, session.id));
   markSession(tables, session, index);
-  releaseLocks(tables, index, session, held, now);
+  releaseLocks(tables, index, session, held);
   for (const query of tables.preparedQueries.by("session", idKey(session.id))) deletePreparedQuery(tables, index, query.id);
   for (const check of setSessionChecks(tables, index, session, "critical", `Session '${session.id}' is invalid`))
-    endSessionsOfCheck(tables, index, check.node, check.checkId, now);
+    endSessionsOfCheck(tables, index, check.node, check.checkId);
   return true;
 }
 
-function releaseLocks(tables: Tables, index: LogIndex, session: SessionRecord, held: readonly string[], now: LeaderTime): void {
-  const delay = Math.min(session.lockDelay, lockDelayMax);
+function releaseLocks(tables: Tables, index: LogIndex, session: SessionRecord, held: readonly string[]): void {
+  const delay = { index, duration: session.lockDelay };
   for (const key of held) {
     if (session.behavior === "delete") deleteKey(tables, index, key);
     else dropLock(tables, index, key);
-    if (delay > 0) tables.lockDelays.set(key, now + delay);
+    tables.lockDelays.add(key, delay);
   }
 }
 
 /** Ends the sessions that depend on this check. */
-export function endSessionsOfCheck(tables: Tables, index: LogIndex, node: string, checkId: string, now: LeaderTime): void {
-  for (const row of tables.sessionChecks.rows(foldedKey(node), foldedKey(checkId))) endSession(tables, index, row.session, now);
+export function endSessionsOfCheck(tables: Tables, index: LogIndex, node: string, checkId: string): void {
+  for (const row of tables.sessionChecks.rows(foldedKey(node), foldedKey(checkId))) endSession(tables, index, row.session);
 }
 
-export function endSessionsOfNode(tables: Tables, index: LogIndex, node: string, now: LeaderTime): void {
-  for (const session of tables.sessions.by("node", foldedKey(node))) endSession(tables, index, session.id, now);
+export function endSessionsOfNode(tables: Tables, index: LogIndex, node: string): void {
+  for (const session of tables.sessions.by("node", foldedKey(node))) endSession(tables, index, session.id);
 }
 
 /** All checks that a session depends on, from each of the fields that can name them. */

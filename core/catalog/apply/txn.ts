@@ -61,7 +61,7 @@ export function runTxn(
   trees: TreeReadBudget,
 ): TxnOutcome {
   const refused = collect(ops, (op) => {
-    refuseBefore(tables, op, now);
+    refuseBefore(tables, op);
     return [];
   });
   if (refused.errors.length > 0) return refused;
@@ -147,11 +147,11 @@ function collect(ops: readonly TxnOp[], run: (op: TxnOp) => readonly TxnResult[]
 }
 
 /** Throws Consul's refusals that come before any operation runs. */
-function refuseBefore(tables: Tables, op: TxnOp, now: LeaderTime): void {
+function refuseBefore(tables: Tables, op: TxnOp): void {
   switch (op.on) {
     case "kv":
       if (op.key === "" && op.verb !== "delete-tree") throw new CommandRejected("Must provide key");
-      if (op.verb === "lock" && tables.lockDelays.holds(op.key, now)) {
+      if (op.verb === "lock" && tables.lockDelays.holds(op.key)) {
         throw new CommandRejected(`failed to lock key ${goQuote(op.key)} due to lock delay`);
       }
       return;
@@ -175,9 +175,9 @@ export function runOp(tables: Tables, index: LogIndex, op: TxnOp, now: LeaderTim
     case "kv":
       return runKv(tables, index, op);
     case "node":
-      return runNode(tables, index, op, now);
+      return runNode(tables, index, op);
     case "service":
-      return runService(tables, index, op, now);
+      return runService(tables, index, op);
     case "check":
       return runCheck(tables, index, op, now);
     default:
@@ -248,7 +248,7 @@ function runKv(tables: Tables, index: LogIndex, op: KvTxnOp): readonly TxnResult
   }
 }
 
-function runNode(tables: Tables, index: LogIndex, op: NodeTxnOp, now: LeaderTime): readonly TxnResult[] {
+function runNode(tables: Tables, index: LogIndex, op: NodeTxnOp): readonly TxnResult[] {
   const { modifyIndex, ...node } = op.node;
   const found = (): NodeRecord | undefined => {
     if (node.id === "") return tables.nodes.get(foldedKey(node.node));
@@ -265,12 +265,12 @@ function runNode(tables: Tables, index: LogIndex, op: NodeTxnOp, now: LeaderTime
       const record = found();
       return record === undefined ? [] : [{ on: "node", record }];
     },
-    put: () => putNode(tables, index, node, now),
-    remove: () => deleteNode(tables, index, node.node, now),
+    put: () => putNode(tables, index, node),
+    remove: () => deleteNode(tables, index, node.node),
   });
 }
 
-function runService(tables: Tables, index: LogIndex, op: ServiceTxnOp, now: LeaderTime): readonly TxnResult[] {
+function runService(tables: Tables, index: LogIndex, op: ServiceTxnOp): readonly TxnResult[] {
   const { modifyIndex, ...given } = op.service;
   const service = op.verb === "get" ? given : withServiceId(given);
   const key = foldedKey(op.node, service.id);
@@ -284,7 +284,7 @@ function runService(tables: Tables, index: LogIndex, op: ServiceTxnOp, now: Lead
       return record === undefined ? [] : [{ on: "service", record }];
     },
     put: () => putService(tables, index, op.node, service),
-    remove: () => deleteService(tables, index, op.node, service.id, now),
+    remove: () => deleteService(tables, index, op.node, service.id),
   });
 }
 
@@ -302,7 +302,7 @@ function runCheck(tables: Tables, index: LogIndex, op: CheckTxnOp, now: LeaderTi
       return record === undefined ? [] : [{ on: "check", record }];
     },
     put: () => putCheck(tables, index, op.node, check, now),
-    remove: () => deleteCheck(tables, index, op.node, check.checkId, now),
+    remove: () => deleteCheck(tables, index, op.node, check.checkId),
   });
 }
 

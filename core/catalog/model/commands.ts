@@ -16,6 +16,7 @@ import type {
   CheckFields,
   KvRecord,
   LeaderTime,
+  LockDelay,
   Locality,
   NodeRecord,
   ServiceFields,
@@ -55,6 +56,8 @@ type BareCommand =
       readonly kind: "coordinates";
       readonly updates: readonly { readonly node: string; readonly segment: string; readonly coordinate: Coordinate }[];
     }
+  /** Lets the keys of these delays be locked again. */
+  | { readonly kind: "lockDelaysEnd"; readonly delays: readonly LockDelay[] }
   /** Drops KV tombstones up to and including `index`. */
   | { readonly kind: "tombstonesReap"; readonly index: LogIndex }
   /** Switches the history of keys on or off for a prefix. Switching it off purges it. */

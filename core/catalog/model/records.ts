@@ -184,7 +184,15 @@ export interface CheckedInstance extends ServiceInstance {
   readonly checks: readonly CheckRecord[];
 }
 
+/** Names the keys that one command has released from sessions with the same lock-delay. */
+export interface LockDelay {
+  /** The index of that command. */
+  readonly index: LogIndex;
+  readonly duration: Millis;
+}
+
 /**
- * A time from the leader's clock. It arrives in commands, because the state machine has no clock.
+ * A time from the leader's wall clock, for records. It arrives in commands, because the state
+ * machine has no clock.
  */
 export type LeaderTime = EpochMillis;

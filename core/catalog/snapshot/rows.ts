@@ -246,14 +246,20 @@ const key: Shape = {
 /** For each table whose rows are lists, the type of each item, in their order. */
 const lists: Readonly<Record<string, readonly (readonly [name: string, test: Test])[]>> = {
   indexes: Object.entries({ topic: text, index: whole }),
-  lockDelays: Object.entries({ key: text, end: number }),
+  lockDelays: Object.entries({ key: text, index: whole, duration: number }),
   tombstones: Object.entries({ key: text, index: whole }),
   kv: Object.entries(key),
   history: Object.entries(key),
 };
 
 /** For these tables, the items that are indexes of the log. */
-const indexItems: Readonly<Record<string, readonly number[]>> = { indexes: [1], tombstones: [1], kv: [5, 6], history: [5, 6] };
+const indexItems: Readonly<Record<string, readonly number[]>> = {
+  indexes: [1],
+  lockDelays: [1],
+  tombstones: [1],
+  kv: [5, 6],
+  history: [5, 6],
+};
 
 /**
  * A phrase that says what is wrong with a row; undefined when nothing is. Rows of tables that are

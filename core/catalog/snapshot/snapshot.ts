@@ -382,7 +382,8 @@ export class SnapshotReader {
           putAclRecord(tables.acl, table, shared(row, this.#replaced?.acl[table].held(row as never)));
         return;
       case "lockDelays":
-        for (const [key, until] of value as [string, number][]) tables.lockDelays.set(String(key), Number(until));
+        for (const [key, index, duration] of value as [string, LogIndex, number][])
+          tables.lockDelays.add(String(key), { index: wholeNumber(index), duration: Number(duration) });
         return;
       case "tombstones":
         for (const [key, index] of value as [string, LogIndex][]) {

@@ -1,88 +1,72 @@
 /**
  * Keys that cannot be locked yet, because the session that held them ended without releasing them.
  *
- * The time arrives with the commands, from the leader's clock, so that every server comes to the
- * same answer. Consul 1.8 keeps these delays in the leader's memory, and loses them when another
- * server becomes leader.
+ * No time is stored, because the clocks of servers cannot be compared. A delay lasts until the
+ * leader ends it with a command (core/agent/leader/lock-delays.ts). Consul 1.8 keeps these delays
+ * in the leader's memory, and loses them when another server becomes leader.
  */
-import { Heap } from "../../structures/heap.ts";
+import type { LogIndex, Millis } from "../../types/ids.ts";
+import type { LockDelay } from "../model/records.ts";
 import type { Journal } from "./journal.ts";
-import type { LeaderTime } from "../model/records.ts";
 
 /** Longest lock delay of a session in milliseconds, as in Consul 1.8. */
-export const lockDelayMax = 60_000;
-
-/** Delays that are forgotten before each command. */
-const prunedAtOnceMax = 1000;
-
-interface Delay {
-  readonly key: string;
-  readonly until: LeaderTime;
-  heapAt: number;
-}
+const lockDelayMax: Millis = 60_000;
 
 export class LockDelays {
   readonly #journal: Journal;
-  readonly #delays = new Map<string, Delay>();
-  readonly #byEnd = new Heap<Delay>(
-    (left, right) => left.until < right.until || (left.until === right.until && left.key < right.key),
-  );
+  readonly #keys = new Set<string>();
+  /** The keys of each delay, by the index at which it began and by its duration. */
+  readonly #delays = new Map<LogIndex, Map<Millis, string[]>>();
 
   constructor(journal: Journal) {
     this.#journal = journal;
   }
 
-  get size(): number {
-    return this.#delays.size;
+  /** True when `key` cannot be locked yet. */
+  holds(key: string): boolean {
+    return this.#keys.has(key);
   }
 
-  /**
-   * True when `key` cannot be locked yet. If a delay seems to end later than the longest possible
-   * one, it is ignored: the clock was set back, or there is a new leader whose clock is behind. The
-   * key would otherwise stay blocked for as long as the clocks differ.
-   */
-  holds(key: string, now: LeaderTime): boolean {
-    const until = this.#delays.get(key)?.until ?? 0;
-    return until > now && until - now <= lockDelayMax;
+  add(key: string, { index, duration: asked }: LockDelay): void {
+    const duration = Math.min(asked, lockDelayMax);
+    if (!(duration > 0) || this.#keys.has(key)) return;
+    const byDuration = this.#delays.get(index) ?? new Map<Millis, string[]>();
+    const keys = byDuration.get(duration) ?? [];
+    this.#delays.set(index, byDuration.set(duration, keys));
+    keys.push(key);
+    this.#keys.add(key);
+    if (!this.#journal.open) return;
+    this.#journal.record(() => {
+      if (keys.length === 1) this.end({ index, duration });
+      else this.#keys.delete(keys.pop() as string);
+    });
   }
 
-  set(key: string, until: LeaderTime): void {
-    const before = this.#delays.get(key);
-    this.#replace(before, { key, until, heapAt: -1 });
-    if (this.#journal.open) {
-      this.#journal.record(() =>
-        this.#replace(this.#delays.get(key), before === undefined ? undefined : { ...before, heapAt: -1 }),
-      );
-    }
+  /** Frees the keys of a delay. Harmless if it has ended. The journal does not record this. */
+  end({ index, duration }: LockDelay): void {
+    const byDuration = this.#delays.get(index);
+    for (const key of byDuration?.get(duration) ?? []) this.#keys.delete(key);
+    byDuration?.delete(duration);
+    if (byDuration?.size === 0) this.#delays.delete(index);
   }
 
-  /**
-   * Forgets some of the delays that have ended. Call this only between commands, because the
-   * journal does not record it.
-   */
-  prune(now: LeaderTime): void {
-    for (let pruned = 0; pruned < prunedAtOnceMax; pruned++) {
-      const next = this.#byEnd.peek();
-      if (next === undefined || next.until > now) return;
-      this.#byEnd.pop();
-      this.#delays.delete(next.key);
-    }
+  /** The delays that the command at `index` has begun, and that have not ended. */
+  begunAt(index: LogIndex): readonly LockDelay[] {
+    const byDuration = this.#delays.get(index);
+    return byDuration === undefined ? none : [...byDuration.keys()].map((duration) => ({ index, duration }));
   }
 
-  /** Sorted by key. */
-  entries(): [key: string, until: LeaderTime][] {
-    const entries = [...this.#delays.values()].map((delay): [string, LeaderTime] => [delay.key, delay.until]);
-    return entries.sort(([left], [right]) => (left < right ? -1 : 1));
+  all(): readonly LockDelay[] {
+    return [...this.#delays.keys()].flatMap((index) => this.begunAt(index));
   }
 
-  #replace(before: Delay | undefined, after: Delay | undefined): void {
-    if (before !== undefined) {
-      this.#byEnd.remove(before);
-      this.#delays.delete(before.key);
-    }
-    if (after !== undefined) {
-      this.#byEnd.push(after);
-      this.#delays.set(after.key, after);
-    }
+  /** In the order of the log, so all servers have the same order. */
+  entries(): [key: string, index: LogIndex, duration: Millis][] {
+    const entries: [string, LogIndex, Millis][] = [];
+    for (const [index, byDuration] of this.#delays)
+      for (const [duration, keys] of byDuration) for (const key of keys) entries.push([key, index, duration]);
+    return entries;
   }
 }
+
+const none: readonly never[] = [];

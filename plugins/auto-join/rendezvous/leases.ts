@@ -44,12 +44,20 @@ export class Leases {
   readonly #byInfrastructure = new Map<string, Map<string, Lease>>();
   /** The rows that the current round of sweeping has yet to inspect. */
   #unswept: string[] = [];
+  /** The wall time at which the monotonic clock showed 0, as it seemed at the start. */
+  readonly #origin: EpochMillis;
 
   constructor(parts: Parts, tokens: Tokens, table: Table<Lease>) {
     this.#parts = parts;
     this.#tokens = tokens;
     this.#table = table;
-    for (const [id, lease] of table.rows) this.#index(id, lease);
+    // No stored renewal may lie in the future, also if the wall clock was set back.
+    let latest = parts.now();
+    for (const [id, lease] of table.rows) {
+      this.#index(id, lease);
+      latest = Math.max(latest, lease.expiresAt - parts.limits.leaseTime);
+    }
+    this.#origin = latest - parts.monotonic();
   }
 
   /** Servers come first, then the latest to arrive. Renewals do not change the answer. */
@@ -65,7 +73,7 @@ export class Leases {
   async register(registration: Registration): Promise<"begun" | "renewed"> {
     const { tokenId, pool, datacenter, node, address } = registration;
     const id = await hashOf(JSON.stringify([tokenId, pool, datacenter, node]));
-    const now = this.#parts.now();
+    const now = this.#now();
     await this.#sweep(now);
     const before = this.#table.rows.get(id);
     const held = before !== undefined && this.#holds(before, now);
@@ -108,8 +116,13 @@ export class Leases {
   }
 
   #current(rows: Rows = new Map()): readonly Lease[] {
-    const now = this.#parts.now();
+    const now = this.#now();
     return [...rows.values()].filter((lease) => this.#holds(lease, now));
+  }
+
+  /** A time that can be stored like wall time, but follows no step of the wall clock. */
+  #now(): EpochMillis {
+    return Math.floor(this.#origin + this.#parts.monotonic());
   }
 
   #holds({ expiresAt, tokenId }: Lease, now: EpochMillis): boolean {

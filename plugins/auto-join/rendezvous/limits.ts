@@ -3,7 +3,7 @@ import { parseUnmappedIp } from "../../../core/go/ip.ts";
 import { BoundedMap } from "../../../core/types/bounded-map.ts";
 import { RateLimit } from "../../../core/time/rate-limit.ts";
 import { toHex } from "../../../core/types/bytes.ts";
-import type { EpochMillis } from "../../../core/types/ids.ts";
+import type { Millis } from "../../../core/types/ids.ts";
 import { refusal } from "./request.ts";
 
 export const defaultLimits = {
@@ -23,14 +23,10 @@ const clientsMax = 10_000;
 const ipv6NetworkBytes = 8;
 
 /** Returns a function that counts a client's request, and throws 429 beyond the rate. */
-export function rateLimiter(limits: Limits, now: () => EpochMillis): (from: string) => void {
+export function rateLimiter(limits: Limits, monotonic: () => Millis): (from: string) => void {
   const clients = new BoundedMap<string, RateLimit>(clientsMax);
-  let [before, elapsed] = [now(), 0];
   return (from) => {
-    // A wall clock that is set back must not lock everybody out.
-    const at = now();
-    elapsed += Math.max(0, at - before);
-    before = at;
+    const elapsed = monotonic();
     // One machine commonly owns a whole /64.
     const ip = parseUnmappedIp(from);
     const client = ip === undefined ? from : toHex(ip.subarray(0, ipv6NetworkBytes));

@@ -1,5 +1,5 @@
 import type { Hono } from "hono";
-import type { EpochMillis } from "../../../core/types/ids.ts";
+import type { EpochMillis, Millis } from "../../../core/types/ids.ts";
 import type { StringMap } from "../../../core/types/json.ts";
 import type { Limits, writeQueue } from "./limits.ts";
 import type { RendezvousStorage } from "./storage.ts";
@@ -14,8 +14,10 @@ export type App = Hono<{ Bindings: { readonly from: string } }>;
 export interface Parts {
   readonly storage: RendezvousStorage;
   readonly limits: Limits;
-  /** Wall time, because leases outlast the process. */
+  /** Wall time, for what outlasts the process. */
   readonly now: () => EpochMillis;
+  /** Measures leases and rates. It never goes back. */
+  readonly monotonic: () => Millis;
   /** Writes one line. The fields never hold a secret. */
   readonly audit: (event: string, fields: StringMap) => void;
   /** Every write runs within this, together with the checks that it depends on. Do not nest it. */

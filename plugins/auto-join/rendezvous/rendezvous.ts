@@ -35,6 +35,8 @@ export interface RendezvousOptions {
   readonly audit?: Parts["audit"];
   readonly limits?: Partial<Limits>;
   readonly now?: Parts["now"];
+  /** Default: `performance.now`. */
+  readonly monotonic?: Parts["monotonic"];
 }
 
 export interface Rendezvous {
@@ -46,14 +48,14 @@ const bodyBytesMax = 8192;
 
 /** Reads the storage, and rejects if that fails. Rejects with `config-invalid` at a bad option. */
 export async function createRendezvous(options: RendezvousOptions): Promise<Rendezvous> {
-  const { storage, adminToken, now = Date.now } = options;
+  const { storage, adminToken, now = Date.now, monotonic = () => performance.now() } = options;
   if (adminToken !== undefined && !isStrongSecret(adminToken)) {
     const message = 'The admin token must have 16 to 512 characters and no spaces. "consul keygen" makes a good one.';
     throw new AgentError("config-invalid", { message });
   }
   const limits = { ...defaultLimits, ...options.limits };
   const audit = options.audit ?? ((event, fields) => console.log(JSON.stringify({ event, ...fields })));
-  const parts: Parts = { storage, limits, now, audit, serially: writeQueue(limits) };
+  const parts: Parts = { storage, limits, now, monotonic, audit, serially: writeQueue(limits) };
   const app = guardedApp(parts, adminToken && (await hashOf(adminToken)));
   const tokens = new Tokens(parts, await openTable(storage, "tokens"));
   leaseRoutes(app, parts, tokens, new Leases(parts, tokens, await openTable(storage, "leases")));
@@ -64,9 +66,9 @@ export async function createRendezvous(options: RendezvousOptions): Promise<Rend
   return { fetch: async (request, from) => app.fetch(request, { from: typeof from === "string" ? from : "unknown" }) };
 }
 
-function guardedApp({ limits, now, audit }: Parts, adminHash: string | undefined): App {
+function guardedApp({ limits, monotonic, audit }: Parts, adminHash: string | undefined): App {
   const app: App = new Hono();
-  const admit = rateLimiter(limits, now);
+  const admit = rateLimiter(limits, monotonic);
   app.use((context, next) => {
     context.header("Cache-Control", "no-store");
     admit(context.env.from);

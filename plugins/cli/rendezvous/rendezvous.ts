@@ -49,7 +49,14 @@ export async function withRendezvous<Result>(
     await storage.files.delete(adminFile); // a host that was killed has left it behind
     const adminToken = options.adminToken || toHex(context.crypto.randomBytes(adminTokenBytes));
     const now = (): number => context.clock.wall();
-    const { fetch } = await createRendezvous({ ...options, adminToken, now, storage: fileStorage(storage.files, directory) });
+    const monotonic = (): number => context.clock.monotonic();
+    const { fetch } = await createRendezvous({
+      ...options,
+      adminToken,
+      now,
+      monotonic,
+      storage: fileStorage(storage.files, directory),
+    });
     return await work({ fetch, storage, adminToken });
   } finally {
     await storage.close();

@@ -9,6 +9,7 @@
  *   register n1 10.0.0.1 check=c1:critical sessionCheck=lock     a check that follows sessions named "lock"
  *   set k v flags=3
  *   ? get k                                       a query; its index, wakes, stales and rows are below it
+ *   end-delay 5 15000                             the leader ends the lock-delay of 15 s that began at index 5
  *   at +5000                                      the leader's clock moves
  *
  * The names s1, s2… stand for the UUIDs of sessions, and id1, id2… for those of nodes.
@@ -157,6 +158,8 @@ class Script {
         };
       case "end":
         return { kind: "sessionDestroy", id: sessionUuid(first), now };
+      case "end-delay":
+        return { kind: "lockDelaysEnd", delays: [{ index: Number(first), duration: Number(second) }] };
       case "reap":
         return { kind: "tombstonesReap", index: Number(first) };
       case "place":

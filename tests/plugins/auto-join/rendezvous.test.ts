@@ -17,12 +17,19 @@ import { rendezvousSuite, type Subject, suiteOptions } from "./rendezvous-suite.
 
 async function subjectOver(storage: RendezvousStorage, close = async (): Promise<void> => {}): Promise<Subject> {
   const audit: StringMap[] = [];
-  let now = 0;
+  let [now, elapsed] = [0, 0];
   const start = (): Promise<Rendezvous> =>
-    createRendezvous({ ...suiteOptions, storage, now: () => now, audit: (event, fields) => audit.push({ event, ...fields }) });
+    createRendezvous({
+      ...suiteOptions,
+      storage,
+      now: () => now,
+      monotonic: () => elapsed,
+      audit: (event, fields) => audit.push({ event, ...fields }),
+    });
   let rendezvous = await start();
   return {
     fetch(path, init, facts) {
+      elapsed += Math.max(0, facts.now - now);
       now = facts.now;
       return rendezvous.fetch(new Request(`http://meet${path}`, init), facts.from);
     },

@@ -25,6 +25,7 @@ const knownToAll: ReadonlySet<Command["kind"]> = new Set([
   "restoreDiscard",
   "autopilot",
   "caCreate",
+  "lockDelaysEnd",
   "tombstonesReap",
   "barrier",
 ]);

@@ -200,7 +200,7 @@ describe("a leader's renewal of a session", () => {
 describe("a write that reaches the leader through another server", () => {
   const op = { op: "acquire", key: "k", value: utf8("v"), flags: 0, session: "s" } as const;
 
-  it("has the leader's time: a server whose clock is ahead must not end a lock delay", async () => {
+  it("has the leader's time, also if that server's clock is ahead", async () => {
     const clock = new VirtualClock();
     const proposed: unknown[] = [];
     const store = new ServerStore({
