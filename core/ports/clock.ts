@@ -15,8 +15,8 @@ export interface Clock {
   /** The machine's time zone, for times that people read. Left out: UTC. */
   readonly zone?: TimeZone;
   /**
-   * Calls `fire` once, no earlier than `delay` from now. Delays beyond 2^31 ms work, too. A negative
-   * delay stands for a deadline that has passed.
+   * Calls `fire` once, no earlier than `delay` from now. Delays beyond 2^31 ms work, too. A
+   * negative delay stands for a deadline that has passed.
    */
   after(delay: Millis, fire: () => void): Timer;
   /**

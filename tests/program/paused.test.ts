@@ -65,7 +65,12 @@ describe("a server whose wall clock is set", { skip: !libfaketime && "libfaketim
     const folder = mkdtempSync(join(tmpdir(), "wall-clock-"));
     const file = join(folder, "offset");
     writeFileSync(file, "+0");
-    const env = { LD_PRELOAD: libfaketime, FAKETIME_TIMESTAMP_FILE: file, FAKETIME_CACHE_DURATION: "1", DONT_FAKE_MONOTONIC: "1" };
+    const env = {
+      LD_PRELOAD: libfaketime,
+      FAKETIME_TIMESTAMP_FILE: file,
+      FAKETIME_CACHE_DURATION: "1",
+      DONT_FAKE_MONOTONIC: "1",
+    };
     const agent = await RunningAgent.start({ env });
     const put = async (path: string, body = "") => JSON.parse((await agent.request("PUT", `/v1/${path}`, body)).body);
     const shownOffset = async (): Promise<number> =>
@@ -77,7 +82,10 @@ describe("a server whose wall clock is set", { skip: !libfaketime && "libfaketim
       await put(`session/destroy/${old.ID}`);
       writeFileSync(file, `+${seconds}`);
       await insist(shownOffset, (offset) => Math.abs(offset - seconds * 1000) < 60_000);
-      await insist(() => put(`kv/${seconds}?acquire=${next.ID}`), (isTaken) => isTaken === true);
+      await insist(
+        () => put(`kv/${seconds}?acquire=${next.ID}`),
+        (isTaken) => isTaken === true,
+      );
       assert.ok(performance.now() - begun >= 3000);
     }
     await agent.stop();

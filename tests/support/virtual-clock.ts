@@ -6,6 +6,8 @@ import type { Clock, Timer } from "../../core/ports/clock.ts";
 import type { Random } from "../../core/ports/random.ts";
 
 export class VirtualClock implements Clock {
+  /** A change is a step of the wall clock. */
+  wallOffset = 0;
   #now = 0;
   #made = 0;
   #timers: { readonly at: number; readonly order: number; readonly fire: () => void }[] = [];
@@ -15,7 +17,7 @@ export class VirtualClock implements Clock {
   }
 
   wall(): number {
-    return 1_700_000_000_000 + this.#now;
+    return 1_700_000_000_000 + this.#now + this.wallOffset;
   }
 
   after(delay: number, fire: () => void): Timer {

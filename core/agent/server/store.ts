@@ -296,8 +296,8 @@ export class ServerStore implements StoreApi {
   }
 
   /**
-   * Puts this leader's time into a command that came from another server or has waited. So the times
-   * in records come from a single clock.
+   * Puts this leader's time into a command that came from another server or has waited. So the
+   * times in records come from a single clock.
    */
   #proposeStamped(data: Bytes): Promise<unknown> {
     const given = decodeCommand(data);

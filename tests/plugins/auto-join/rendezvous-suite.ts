@@ -129,6 +129,15 @@ const cases: Record<string, (visitor: Visitor, subject: Subject) => Promise<void
     assert.equal(await redeem(own), "expired");
   },
 
+  async "ends a lease in time if the clock is set back"(visitor) {
+    const { token } = await visitor.create();
+    await visitor.register(token, 1);
+    visitor.now -= 500_000;
+    assert.deepEqual((await visitor.find(token)).addresses, [at(1)]);
+    visitor.now += 60_000;
+    assert.deepEqual((await visitor.find(token)).addresses, []);
+  },
+
   async "ends and deletes a lease that is not renewed"(visitor, subject) {
     const { token } = await visitor.create();
     for (const n of [1, 2]) await visitor.register(token, n);

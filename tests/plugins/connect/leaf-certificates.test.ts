@@ -29,7 +29,7 @@ function holding(chance = 0.5) {
     await clock.advance(time);
     return (await holder.current({ activeId: roots.charAt(0), roots: [...roots].map((id) => ({ id })) })).leaf.index;
   };
-  return { after, signer };
+  return { after, signer, clock };
 }
 
 describe("a held certificate", () => {
@@ -41,6 +41,15 @@ describe("a held certificate", () => {
       const { after } = holding(chance);
       assert.deepEqual([await after(0), await after((hours - 1) * hour), await after(hour)], [1, 1, 2]);
     }
+  });
+
+  it("is renewed in time if the wall clock is set back, and at once if it is set past that time", async () => {
+    const { after, clock } = holding(0);
+    await after(0);
+    clock.wallOffset = -1000 * hour;
+    assert.equal(await after(60 * hour), 2);
+    clock.wallOffset += 60 * hour;
+    assert.equal(await after(0), 3);
   });
 
   it("is renewed soon after a rotation, and at once if its root is gone", async () => {

@@ -44,6 +44,17 @@ describe("a Durable Object that is killed, evicted or asleep", () => {
     assert.equal((await ask(`/v1/session/renew/${ID}`, { method: "PUT" })).status, 404);
   });
 
+  it("keeps a lock-delay across a start, and has ended it when it wakes after its time", async (test) => {
+    const { put, killUntil } = await start(test);
+    const [old, next] = [await put("/v1/session/create", { LockDelay: "60s" }), await put("/v1/session/create", {})];
+    await put(`/v1/kv/lock?acquire=${old.ID}`);
+    await put(`/v1/session/destroy/${old.ID}`);
+    await killUntil(0);
+    assert.equal(await put(`/v1/kv/lock?acquire=${next.ID}`), false);
+    await killUntil(1);
+    assert.equal(await put(`/v1/kv/lock?acquire=${next.ID}`), true);
+  });
+
   it("fails a check a TTL after its last update, and then reaps its service", async (test) => {
     const { put, get, killUntil } = await start(test);
     const checksAt = async (hour: number): Promise<string[]> => {

@@ -26,17 +26,19 @@ type Answer = Shared<{ readonly instances: readonly CheckedInstance[] }>;
 
 interface ClientOptions extends Pick<HealthViewsOptions, "limits"> {
   readonly error?: AgentError;
+  readonly hasLeader?: boolean;
   /** Runs while the reply to a call is on its way. */
   readonly meanwhile?: () => Promise<void>;
 }
 
-function clientWith({ limits, error, meanwhile }: ClientOptions = {}) {
+function clientWith({ limits, error, meanwhile, hasLeader = true }: ClientOptions = {}) {
   const catalog = new Catalog();
   const clock = new VirtualClock();
   const meta = (index: number) => ({ index, knownLeader: true, lastContact: 7 });
-  const store = { fresh: async () => {}, meta, hasLeader: () => true };
+  const store = { fresh: async () => {}, meta, hasLeader: () => hasLeader };
   const aclStore = { readShared: () => assert.fail("without ACLs, nothing is hidden") };
   const handlers = new Map(subscribeHandlers({ clock, acl: withoutAcls, catalog, store, aclStore, datacenter: "dc1" }));
+  const avoided: string[] = [];
   const sent = { calls: [] as string[], bytes: 0, streams: 0 };
   const overWire = (body: Encodable) => {
     const bytes = encode(body);
@@ -64,7 +66,7 @@ function clientWith({ limits, error, meanwhile }: ClientOptions = {}) {
       return call.result(reply);
     },
     calls: {
-      avoid: () => assert.fail("the server has a leader"),
+      avoid: (server) => void avoided.push(server),
       stream({ method, args, cancel }, take) {
         sent.streams++;
         const ended = serve(method, args, { cancel, push: async (body) => void (await take(overWire(body))) });
@@ -101,6 +103,7 @@ function clientWith({ limits, error, meanwhile }: ClientOptions = {}) {
     clock,
     views,
     sent,
+    avoided,
     serve,
     start,
     settled,
@@ -122,6 +125,12 @@ const instancesOf = (service: string, count: number): Command[] =>
   Array.from({ length: count }, (_, at) => register(`n${1000 + at}`, { id: service, service }));
 
 describe("a materialized view", () => {
+  it("moves the agent's calls away from a server that knows no leader", async () => {
+    const client = clientWith({ hasLeader: false });
+    await client.lookUp();
+    assert.deepEqual(client.avoided, ["s1"]);
+  });
+
   it("answers each query as the catalog does, with its order and its index, after any commands", async () => {
     const selections: Query[] = [
       {},
