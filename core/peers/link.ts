@@ -250,16 +250,17 @@ export class Link {
     this.#watch(stream, outbox);
   }
 
-  #watch(stream: ByteStream, outbox: Outbox): void {
+  /** The silence counts only if a ping is unanswered, because a paused process sends none. */
+  #watch(stream: ByteStream, outbox: Outbox, pingedAt: Millis = Number.NEGATIVE_INFINITY): void {
     this.#timer = this.#options.clock.after(pingInterval, () => {
       this.#endIfOutdated();
-      const silence = this.#options.clock.monotonic() - this.#heardAt;
-      if (silence >= 3 * pingInterval) {
+      const now = this.#options.clock.monotonic();
+      if (now - this.#heardAt >= 3 * pingInterval && this.#heardAt < pingedAt) {
         this.#options.onTimeout();
         stream.abort(new AgentError("timeout", { message: "i/o timeout" }));
       } else {
         outbox.push(encodeFrame(frameType.ping, new Uint8Array(0)), false);
-        this.#watch(stream, outbox);
+        this.#watch(stream, outbox, now);
       }
     });
   }

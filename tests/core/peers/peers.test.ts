@@ -308,6 +308,18 @@ describe("two servers", () => {
     assert.deepEqual(said.slice(2), ["rejected a server"]);
   });
 
+  it("keep a connection after a pause in which no ping was sent", async () => {
+    const world = new VirtualWorld();
+    const a = await side(world, "a", "10.0.0.1");
+    await side(world, "b", "10.0.0.2");
+    a.peers.connectTo(new Map([["b", located("10.0.0.2")]]));
+    await world.pass(100);
+    a.resets.length = 0;
+    world.clock.monotonic = () => world.now + 20_000;
+    await world.pass(60_000);
+    assert.deepEqual(a.resets, []);
+  });
+
   it("tell a request that was not sent from one whose answer was lost", async () => {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");

@@ -1,0 +1,81 @@
+/** The timers that end lock-delays. tests/sim/timeouts.test.ts has them in whole agents. */
+import { LockDelayTimers } from "../../../../core/agent/leader/lock-delays.ts";
+import { Catalog } from "../../../../core/catalog/catalog.ts";
+import type { Command, CommandResult } from "../../../../core/catalog/model/commands.ts";
+import { emptyBytes } from "../../../../core/types/bytes.ts";
+import { noLeader } from "../../../../core/types/errors.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+import { silent } from "../../../support/raft-driver.ts";
+import { registration } from "../../../support/registration.ts";
+import { VirtualClock } from "../../../support/virtual-clock.ts";
+
+function server() {
+  const [clock, catalog] = [new VirtualClock(), new Catalog()];
+  const log = { isFailing: false };
+  const apply = (command: Command): CommandResult => {
+    const result = catalog.apply(catalog.lastIndex + 1, command);
+    timers.onApplied(command.kind === "lockDelaysEnd" ? command.delays : undefined);
+    return result;
+  };
+  const write = async (command: Command) => (log.isFailing ? Promise.reject(noLeader()) : apply(command));
+  const timers: LockDelayTimers = new LockDelayTimers({ clock, logger: silent, catalog, raft: { write } });
+  apply(registration("n1"));
+  /** Ends a session that holds a key. */
+  const loseLock = (lockDelay: number): void => {
+    const id = `5e551011-0000-0000-0000-${String(catalog.lastIndex).padStart(12, "0")}`;
+    const rest = { name: "", behavior: "release", ttl: "", nodeChecks: [], serviceChecks: undefined, checks: undefined } as const;
+    apply({ kind: "sessionCreate", session: { id, node: "n1", lockDelay, ...rest }, now: 0 });
+    apply({ kind: "kv", op: { op: "acquire", key: id, value: emptyBytes, flags: 0, session: id }, now: 0 });
+    apply({ kind: "sessionDestroy", id, now: 0 });
+  };
+  const leftAfter = async (time: number): Promise<number> => {
+    await clock.advance(time);
+    return catalog.lockDelays.all().length;
+  };
+  return { clock, catalog, timers, log, loseLock, leftAfter };
+}
+
+describe("a lock-delay", () => {
+  it("lasts its duration, and a minute at most, whatever the wall clock does", async () => {
+    const { clock, timers, loseLock, leftAfter } = server();
+    timers.start();
+    for (const duration of [0, 15_000, 999_000]) loseLock(duration);
+    clock.wallOffset = 3_600_000;
+    assert.deepEqual([await leftAfter(14_999), await leftAfter(1)], [2, 1]);
+    clock.wallOffset = -3_600_000;
+    assert.deepEqual([await leftAfter(44_999), await leftAfter(1)], [1, 0]);
+  });
+
+  it("is not lengthened by any number of changes of leadership", async () => {
+    const { timers, loseLock, leftAfter } = server();
+    loseLock(15_000);
+    for (let second = 0; second < 14; second++) {
+      assert.equal(await leftAfter(1000), 1);
+      if (second % 2 === 0) timers.stop();
+      else timers.start();
+    }
+    assert.equal(await leftAfter(1000), 0);
+  });
+
+  it("lasts its whole duration again if it comes from a snapshot", async () => {
+    const { catalog, timers, loseLock, leftAfter } = server();
+    loseLock(15_000);
+    const parts = [...catalog.snapshot()];
+    await leftAfter(10_000);
+    const restoring = catalog.restore();
+    for (const part of parts) restoring.push(part);
+    restoring.finish();
+    timers.start();
+    assert.deepEqual([await leftAfter(14_999), await leftAfter(1)], [1, 0]);
+  });
+
+  it("ends with a thousand others when the log can be written again", async () => {
+    const { timers, log, loseLock, leftAfter } = server();
+    timers.start();
+    for (let count = 0; count < 1000; count++) loseLock(15_000);
+    log.isFailing = true;
+    assert.equal(await leftAfter(20_000), 1000);
+    log.isFailing = false;
+    assert.equal(await leftAfter(1000), 0);
+  });
+});
