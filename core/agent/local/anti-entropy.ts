@@ -50,6 +50,8 @@ const newsStagger: Millis = 3000;
  * `newsStagger` × f.
  */
 const newsBurstMax = 5;
+/** A quicker failure, such as a write that is lost with its leader, is no sign of an outage. */
+const slowFailureMin: Millis = 2000;
 const nodesWithoutScaling = 128;
 const callsMax = 8;
 /** The checks of one command: about 70 with short outputs. Far below the limit of a Raft entry. */
@@ -204,8 +206,10 @@ export class AntiEntropy {
   }
 
   async #run(): Promise<void> {
+    const { clock } = this.#options;
     while (!this.#stopped && this.#pauses === 0 && (this.#wantsFull || this.#wantsChanges)) {
       const full = this.#wantsFull;
+      const begun = clock.monotonic();
       const { latest } = this.#waiters;
       if (full) this.#hasNews = false;
       this.#wantsFull = false;
@@ -220,7 +224,7 @@ export class AntiEntropy {
           this.#wantsChanges = true;
           continue;
         }
-        if (!isRefusal(error)) this.#waiters.isOutage = true;
+        if (!isRefusal(error) && clock.monotonic() - begun >= slowFailureMin) this.#waiters.isOutage = true;
         this.#waiters.release(latest);
         this.#armEvery(retryInterval);
         const silent = error instanceof AgentError && error.code === "closed";

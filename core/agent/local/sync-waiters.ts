@@ -29,7 +29,7 @@ interface Waiter {
 }
 
 export class SyncWaiters {
-  /** True from a failed sync or an expired wait until there is a sign of the servers. */
+  /** True from a slow failure or an expired wait until there is a sign of the servers. */
   isOutage = false;
   readonly #clock: Pick<Clock, "after">;
   readonly #isUnsent: (key: string) => boolean;

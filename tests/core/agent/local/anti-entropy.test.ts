@@ -527,8 +527,18 @@ describe("a request that waits for anti-entropy", () => {
     state.updateCheck("c", "critical", "");
     assert.equal(await duration(clock, sync.sent(c)), 100);
     catalog.broken = false;
-    assert.equal(await duration(clock, sync.sent(c)), 100);
+    catalog.delay = () => new Promise((resolve) => clock.after(1000, resolve));
+    assert.equal(await duration(clock, sync.sent(c)), 1000);
     assert.equal(catalog.checks.get("c")?.status, "critical");
+  });
+
+  it("ends after 500 ms if the last sync has failed slowly, as without a leader", async () => {
+    const { clock, state, catalog, sync } = await withSlowCatalog();
+    catalog.broken = true;
+    catalog.delay = () => new Promise((resolve) => clock.after(7000, resolve));
+    state.updateCheck("c", "critical", "");
+    assert.equal(await duration(clock, sync.sent(c)), 7000);
+    assert.equal(await duration(clock, sync.sent(c)), 500);
   });
 
   it("ends after 8 s if the servers hang, and later ones after 500 ms until a leader appears", async () => {
