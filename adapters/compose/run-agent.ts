@@ -26,6 +26,7 @@ import type { LogLevel, Runtime } from "../../core/ports/mod.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { isDiskFailure } from "../shared/directory.ts";
 import { LogFile } from "../shared/log-file.ts";
 import type { RootLogger } from "../shared/logger.ts";
 import type { MetricsReader } from "../shared/metrics.ts";
@@ -174,9 +175,11 @@ async function start({ runtime, plugins }: RunAgentOptions, { sources, config, f
   logger.openGate();
   await agent.start();
   if (config.pidFile !== "")
-    await writePidFile(host, config.pidFile).catch((error: unknown) =>
-      Promise.reject(new Error(`Could not open pid file: ${messageOf(error)}`)),
-    );
+    await writePidFile(host, config.pidFile).catch((error: unknown) => {
+      const message = `Could not open pid file: ${messageOf(error)}`;
+      if (!isDiskFailure(error)) throw new Error(message);
+      logger.log("error", message);
+    });
   host.stdout("==> Consul agent running!\n");
   states.running();
   return agent;
@@ -263,7 +266,7 @@ function withSyslog(files: LogFiles, setSyslogLevel: (level: LogLevel) => void):
 
 /**
  * Adds the configured log file, which receives every line too. Rejects with `config-invalid` if it
- * cannot be written.
+ * cannot be written for another reason than a disk that is full, read-only or broken.
  */
 async function openLogFile(config: AgentConfig, { host, logger, clock }: RunAgentOptions["runtime"]): Promise<LogFiles> {
   if (config.logFile === "") return { setLevel: () => {}, flushed: async () => {} };
@@ -278,6 +281,7 @@ async function openLogFile(config: AgentConfig, { host, logger, clock }: RunAgen
     onProblem: (problem) => host.stderr(`consul: cannot write the log file: ${problem}\n`),
   });
   await file.begin().catch((cause: unknown) => {
+    if (isDiskFailure(cause)) return; // the first line reports it
     throw new AgentError("config-invalid", { message: `Failed to setup logging: ${messageOf(cause)}`, cause });
   });
   const attach = (level: LogLevel) => logger.addSink((line) => file.write(line), { level, json: config.logJson });

@@ -25,6 +25,7 @@ import { directoryInUse } from "../../core/ports/storage.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { utf8 } from "../../core/types/bytes.ts";
+import { isDiskFailure } from "../shared/directory.ts";
 import { canSee, clearBeacon, isLit, openLivenessSocket } from "./liveness-socket.ts";
 import { closing, type FileSystem, openFile, storageFailed } from "./file-system.ts";
 import { errnoOf } from "./go-errors.ts";
@@ -87,15 +88,19 @@ async function take(path: string, self: string, { clock, fileSystem, onTakenOver
   let endingWaits = 0;
   for (let attempt = 0; attempt < attemptsMax + unfinishedWaitsMax + endingWaitsMax; attempt++) {
     if (held.has(path)) throw inUse(path, String(process.pid));
+    let failure: AgentError | undefined;
     try {
       if (await place(fileSystem, path, self)) {
         held.add(path);
         return;
       }
     } catch (error) {
-      throw storageFailed(`lock the data directory with ${path}`, error);
+      failure = storageFailed(`lock the data directory with ${path}`, error);
+      // A disk that is full must not hide that another agent is using it.
+      if (!isDiskFailure(failure)) throw failure;
     }
     const holder = await readHolder(fileSystem, path);
+    if (holder === undefined && failure !== undefined) throw failure;
     if (holder === undefined) continue; // it was released just now
     if (!holder.endsWith("\n") && waits++ < unfinishedWaitsMax) {
       await wait(unfinishedWait);
@@ -109,6 +114,8 @@ async function take(path: string, self: string, { clock, fileSystem, onTakenOver
     if (!(await remove(fileSystem, path, holder))) continue;
     await clearBeacon(dirname(path), holder.trim().split(" ")[3] ?? "", fileSystem);
     onTakenOver(pidOf(holder));
+    // The liveness socket may have failed, too. The next attempt has the room of the old one.
+    if (failure !== undefined) throw failure;
   }
   throw inUse(path, "unknown");
 }

@@ -33,6 +33,23 @@ export function retryingFileSystem(fileSystem: FileSystem, shortages: Shortages)
   };
 }
 
+/** The same calls, but each one that can change something first waits for `permit`, or fails with it. */
+export function guardedFileSystem(fileSystem: FileSystem, permit: () => Promise<void>): FileSystem {
+  const guarded = <Args extends unknown[], Result>(call: (...args: Args) => Promise<Result>) => {
+    return (...args: Args) => permit().then(() => call.apply(fileSystem, args));
+  };
+  const open = guarded(fileSystem.open);
+  const onlyReads = (flags: unknown): boolean => flags === "r" || flags === (openFlags.read | (constants.O_NONBLOCK ?? 0));
+  return {
+    ...fileSystem,
+    link: guarded(fileSystem.link),
+    mkdir: guarded(fileSystem.mkdir) as FileSystem["mkdir"],
+    open: (path, flags, mode) => (onlyReads(flags) ? fileSystem.open(path, flags, mode) : open(path, flags, mode)),
+    rename: guarded(fileSystem.rename),
+    unlink: guarded(fileSystem.unlink),
+  };
+}
+
 const directoryMode = 0o755;
 const fileMode = 0o600;
 
@@ -190,6 +207,6 @@ async function isDirectory(path: string): Promise<boolean> {
 /** Words an error of the disk so that it helps an operator. */
 export function storageFailed(what: string, cause: unknown): AgentError {
   if (cause instanceof AgentError) return cause;
-  const full = errnoOf(cause) === "ENOSPC" ? ". Free some space" : "";
+  const full = ["ENOSPC", "EDQUOT"].includes(errnoOf(cause) ?? "") ? ". Free some space" : "";
   return new AgentError("storage-failed", { cause, message: `Cannot ${what}: ${goText(cause)}${full}` });
 }

@@ -11,16 +11,24 @@
 import { join, resolve } from "node:path";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Crypto } from "../../core/ports/crypto.ts";
-import type { Storage } from "../../core/ports/storage.ts";
+import { directoryInUse, type Storage } from "../../core/ports/storage.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
-import { AgentError } from "../../core/types/errors.ts";
+import { AgentError, messageOf } from "../../core/types/errors.ts";
 import { claimDataFormat, dataFormatFile } from "../shared/data-format.ts";
+import { isDiskFailure } from "../shared/directory.ts";
 import { memoryStorage } from "../shared/memory.ts";
 import { WalRaftStore } from "../shared/raft-store.ts";
 import { SnapshotFiles } from "../shared/snapshot-files.ts";
 import { NodeDirectory } from "./directory.ts";
-import { lockDirectory } from "./directory-lock.ts";
-import { type FileSystem, makeDirectory, nodeFileSystem, retryingFileSystem, storageFailed } from "./file-system.ts";
+import { type DirectoryLock, lockDirectory } from "./directory-lock.ts";
+import {
+  type FileSystem,
+  guardedFileSystem,
+  makeDirectory,
+  nodeFileSystem,
+  retryingFileSystem,
+  storageFailed,
+} from "./file-system.ts";
 import { NodeFileStore } from "./files.ts";
 import { Shortages } from "./shortage.ts";
 
@@ -38,27 +46,26 @@ export interface OpenStorageOptions {
 
 /**
  * Rejects with `storage-failed` if the directory cannot be used, if another agent is using it, or
- * if it has the format of a later release.
+ * if it has the format of a later release. A directory on a disk that is full or read-only is opened
+ * without its lock. Each write then tries to take the lock first, and fails without it.
  */
 export async function openStorage(options: OpenStorageOptions): Promise<Storage> {
   const { dataDirectory, clock, crypto, logger } = options;
-  const fileSystem = retryingFileSystem(options.fileSystem ?? nodeFileSystem, new Shortages(clock, logger));
   if (dataDirectory === undefined) return memoryStorage();
   const root = resolve(dataDirectory);
+  const unguarded = retryingFileSystem(options.fileSystem ?? nodeFileSystem, new Shortages(clock, logger));
+  const lock = new DirectoryClaim(root, unguarded, options);
   try {
-    await makeDirectory(fileSystem, root);
-  } catch (error) {
-    throw storageFailed(`use ${root} as data directory`, error);
-  }
-  const lock = await lockDirectory(join(root, lockName), {
-    clock,
-    fileSystem,
-    onTakenOver: (holder) => {
-      logger.log("warn", "took over the data directory of a process that is gone", { path: root, pid: holder });
-    },
-  });
-  try {
-    await claimDataFormat(new NodeFileStore(root, [], fileSystem), root);
+    let fileSystem = unguarded;
+    try {
+      await lock.take();
+    } catch (error) {
+      if (!isDiskFailure(error)) throw error;
+      const files = new NodeFileStore(root, [], unguarded);
+      await claimDataFormat({ get: (name) => files.get(name), put: async () => {} }, root);
+      logger.log("warn", "the data directory can only be read for now", { error: messageOf(error) });
+      fileSystem = guardedFileSystem(unguarded, () => lock.take());
+    }
     const raft = new WalRaftStore({
       directory: new NodeDirectory(join(root, "raft", "wal"), root, fileSystem),
       clock,
@@ -88,5 +95,58 @@ export async function openStorage(options: OpenStorageOptions): Promise<Storage>
   } catch (error) {
     await lock.release();
     throw error instanceof AgentError ? error : storageFailed(`open the data directory ${root}`, error);
+  }
+}
+
+/** The right to write to a data directory: it exists, is locked, and has this release's format. */
+class DirectoryClaim {
+  readonly #root: string;
+  readonly #fileSystem: FileSystem;
+  readonly #options: Pick<OpenStorageOptions, "clock" | "logger">;
+  #lock: DirectoryLock | undefined;
+  #taken: Promise<void> | undefined;
+
+  constructor(root: string, fileSystem: FileSystem, options: Pick<OpenStorageOptions, "clock" | "logger">) {
+    this.#root = root;
+    this.#fileSystem = fileSystem;
+    this.#options = options;
+  }
+
+  /** May be called again after it has rejected. Callers at the same time share one attempt. */
+  take(): Promise<void> {
+    this.#taken ??= this.#attempt().catch((error: unknown) => {
+      this.#taken = undefined;
+      throw error;
+    });
+    return this.#taken;
+  }
+
+  /** Every later `take` rejects. */
+  async release(): Promise<void> {
+    await this.#taken?.catch(() => undefined); // its callers get the error
+    this.#taken = Promise.reject(new AgentError("closed", { message: "Cannot write: the data directory is closed" }));
+    this.#taken.catch(() => undefined);
+    await this.#lock?.release();
+  }
+
+  async #attempt(): Promise<void> {
+    const [root, fileSystem] = [this.#root, this.#fileSystem];
+    const { clock, logger } = this.#options;
+    // The lock comes before this error, because it may say that another agent uses the directory.
+    const unmade = await makeDirectory(fileSystem, root).catch((error: unknown) =>
+      storageFailed(`use ${root} as data directory`, error),
+    );
+    if (unmade !== undefined && !isDiskFailure(unmade)) throw unmade;
+    this.#lock ??= await lockDirectory(join(root, lockName), {
+      clock,
+      fileSystem,
+      onTakenOver: (holder) => {
+        logger.log("warn", "took over the data directory of a process that is gone", { path: root, pid: holder });
+      },
+    }).catch((error: unknown) =>
+      Promise.reject(error instanceof AgentError && error.cause === directoryInUse ? error : (unmade ?? error)),
+    );
+    if (unmade !== undefined) throw unmade;
+    await claimDataFormat(new NodeFileStore(root, [], fileSystem), root);
   }
 }

@@ -9,7 +9,7 @@
  * order, and a write may be there in part.
  */
 import type { Bytes } from "../../core/types/bytes.ts";
-import type { AgentError } from "../../core/types/errors.ts";
+import { type AgentError, messageOf } from "../../core/types/errors.ts";
 
 export interface OpenFile {
   size(): Promise<number>;
@@ -55,6 +55,16 @@ export interface Directory {
    * left on device".
    */
   failed(what: string, cause: unknown): AgentError;
+}
+
+/**
+ * True for the error of a disk that is full, read-only or broken. That may pass while an agent runs,
+ * unlike a wrong path or missing permissions. Errors of files have Go's words on every runtime.
+ */
+export function isDiskFailure(error: unknown): boolean {
+  return /no space left on device|disk quota exceeded|file too large|read-only file system|input\/output error/.test(
+    messageOf(error),
+  );
 }
 
 /** The names of unfinished files end like this. They are removed when their directory is opened. */

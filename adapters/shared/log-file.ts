@@ -61,7 +61,7 @@ export class LogFile {
   /** Whether the file may end within a line, because a full disk took only a part. */
   #torn = false;
 
-  /** Call {@link begin} before the first line is written. */
+  /** If {@link begin} has not succeeded, each write tries it first. */
   constructor(options: LogFileOptions) {
     this.#options = options;
     this.#waiting = new LineQueue(waitingCharactersMax, options.missing);
@@ -103,7 +103,9 @@ export class LogFile {
   }
 
   async #append(lines: readonly string[]): Promise<void> {
-    let together = this.#torn ? "\n" : "";
+    const isBegun = this.#current !== "";
+    if (!isBegun) await this.begin();
+    let together = this.#torn && isBegun ? "\n" : "";
     this.#torn = false;
     const flush = async (): Promise<void> => {
       const content = utf8(together);

@@ -25,7 +25,7 @@ export async function nodeIdentity(
       throw new AgentError("config-invalid", {
         message: `failed to setup node ID: specified NodeID is invalid: ${whyNoUuid(id)}`,
       });
-    await files.put("node-id", utf8(id));
+    if (kept === undefined || strictText(kept) !== id) await files.put("node-id", utf8(id));
     return id;
   }
   const id = kept === undefined ? undefined : strictText(kept)?.trim().toLowerCase();

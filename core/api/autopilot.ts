@@ -44,6 +44,8 @@ export interface ServerHealth {
   readonly voter: boolean;
   /** Absent for other servers. A read replica is a voter only until autopilot can demote it. */
   readonly readReplica?: true;
+  /** Why the server cannot write to its disk, which makes it unhealthy. Absent if it can. */
+  readonly writeFailure?: string;
   /**
    * The time at which `healthy` last changed. Undefined if the leader has not heard from the
    * server.

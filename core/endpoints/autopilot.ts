@@ -108,6 +108,7 @@ function encodeServerHealth(health: ServerHealth): Encodable {
     Leader: health.leader,
     Name: health.name,
     ...(health.readReplica && { ReadReplica: true }),
+    ...(health.writeFailure && { WriteFailure: health.writeFailure }),
     SerfStatus: statuses.indexOf(health.status),
     StableSince: encodeTime(health.stableSince),
     Version: health.version,
@@ -139,6 +140,7 @@ function decodeServerHealth(fields: Fields): ServerHealth {
     healthy: fields.flag("Healthy"),
     voter: fields.flag("Voter"),
     ...(fields.flag("ReadReplica") && { readReplica: true }),
+    ...(fields.text("WriteFailure") && { writeFailure: fields.text("WriteFailure") }),
     stableSince: timeField(fields, "StableSince"),
   };
 }

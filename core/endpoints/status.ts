@@ -18,6 +18,8 @@ export interface RaftStats {
   readonly lastContact: Millis;
   readonly lastTerm: Term;
   readonly lastIndex: LogIndex;
+  /** Why the server cannot write to its disk. Absent if it can. Consul does not send it. */
+  readonly writeFailure?: string;
 }
 
 export interface StatusServer {
@@ -33,8 +35,13 @@ export function statusHandlers({ cluster, raftStats }: StatusServer): readonly N
     [
       "Status.RaftStats",
       async () => {
-        const { lastContact, lastIndex, lastTerm } = raftStats();
-        return { LastContact: encodeContact(lastContact), LastIndex: lastIndex, LastTerm: lastTerm };
+        const { lastContact, lastIndex, lastTerm, writeFailure } = raftStats();
+        return {
+          LastContact: encodeContact(lastContact),
+          LastIndex: lastIndex,
+          LastTerm: lastTerm,
+          ...(writeFailure && { WriteFailure: writeFailure }),
+        };
       },
     ],
   ];
@@ -49,7 +56,13 @@ export const peersCall: Call<readonly string[]> = readCall("Status.Peers", {}, t
 export const raftStatsCall: Call<RaftStats> = readCall("Status.RaftStats", {}, (reply) => {
   const fields = new Fields(reply);
   const lastContact = decodeContact(fields.text("LastContact"));
-  return { lastContact, lastIndex: fields.unsigned("LastIndex"), lastTerm: fields.unsigned("LastTerm") };
+  const writeFailure = fields.text("WriteFailure");
+  return {
+    lastContact,
+    lastIndex: fields.unsigned("LastIndex"),
+    lastTerm: fields.unsigned("LastTerm"),
+    ...(writeFailure && { writeFailure }),
+  };
 });
 
 /** Consul writes "0" for the leader, and "never" for a server that never heard from one. */

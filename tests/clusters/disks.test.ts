@@ -2,11 +2,12 @@
 import { cp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before } from "node:test";
+import { lookUp } from "../support/dns.ts";
 import { FullDisk } from "../support/full-disk.ts";
-import { Group, type Server } from "../support/group.ts";
+import { answered, Group, type Server } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { Load, seededRandom } from "../support/load.ts";
-import { request } from "../support/program.ts";
+import { consulPath, RunningAgent, request, run } from "../support/program.ts";
 
 const between = 150;
 const random = seededRandom("disks");
@@ -65,13 +66,25 @@ describe("a server's log", () => {
   });
 });
 
+const cannotWrite = /this server cannot write to its disk/;
+const writesAgain = /this server can write to its disk again/;
+const database = JSON.stringify({ Node: "db", Address: "10.1.2.3", Service: { Service: "db" } });
+
+/** Writes large values, which use up the space that the log has reserved, until each has failed. */
+async function exhaust(through: RunningAgent, agents: readonly RunningAgent[], from: readonly number[]): Promise<void> {
+  const haveFailed = () => agents.every(({ output }, at) => cannotWrite.test(output.slice(from[at])));
+  while (!haveFailed()) await request(through.ports.http, "PUT", "/v1/kv/large", "x".repeat(200_000));
+}
+
 describe("a server whose disk is full", () => {
   let group: Group;
   const disks: FullDisk[] = [];
+  const diskOf = (server: Server) => disks[group.servers.indexOf(server)] as FullDisk;
 
   before(async () => {
     for (let server = 0; server < 3; server++) disks.push(await FullDisk.make());
     group = await Group.start({
+      hcl: 'raft_snapshot_threshold = 50 raft_trailing_logs = 20 raft_snapshot_interval = "1s" rpc_hold_timeout = "2s"',
       folders: disks.map(({ folder }) => join(folder, "data")),
       commands: disks.map(({ command }) => command),
     });
@@ -82,27 +95,130 @@ describe("a server whose disk is full", () => {
   });
 
   for (const role of ["follower", "leader"] as const)
-    it(`stops and says why, and the group goes on; with room again it comes back: the ${role}`, async () => {
+    it(`says why, keeps its reads fresh, and writes again without a restart: the ${role}`, async () => {
       const load = new Load(group, role, random);
       await load.acknowledged(between);
       const full = role === "leader" ? await group.leader() : await group.follower();
-      const disk = disks[group.servers.indexOf(full)] as FullDisk;
-      await disk.fill(full.agent.pid);
-      let ended = false;
-      const end = full.agent.ended().then((how) => {
-        ended = true;
-        full.state = "ended";
-        return how;
-      });
-      // Large values use up the space reserved for the log sooner.
       const [other] = group.others(full) as [Server];
-      for (let at = 0; !ended; at++) await request(other.ports.http, "PUT", `/v1/kv/${role}/large/${at}`, "x".repeat(50_000));
-      assert.deepEqual(await end, { code: 1, signal: null });
-      assert.match(full.agent.output, /the log cannot be written any more; shutting down: error="Cannot write the log in /);
-      assert.match(full.agent.output, disk.failure);
-      await load.acknowledged(between);
-      disk.clear();
+      const from = full.agent.output.length;
+      await diskOf(full).fill(full.agent.pid);
+      await exhaust(other.agent, [full.agent], [from]);
+      assert.match(full.agent.output.slice(from), diskOf(full).failure);
+      // These are more entries than it keeps in memory, so it needs a snapshot to go on.
+      await load.acknowledged(2 * between);
+      assert.notEqual(await group.leader(), full);
+      assert.equal((await request(full.ports.http, "PUT", `/v1/kv/through/${role}`, "new")).body.trim(), "true");
+      assert.equal((await request(full.ports.http, "GET", `/v1/kv/through/${role}?raw`)).body, "new");
+      await answered(full.ports.http, "/v1/agent/metrics", ({ body }) => /raft\.cannot_write",\s*"Value":\s*1/.test(body));
+      await answered(
+        other.ports.http,
+        "/v1/operator/autopilot/health",
+        ({ status, body }) => status === 429 && diskOf(full).failure.test(body),
+      );
+      await diskOf(full).clear(full.agent.pid);
+      await group.said(writesAgain, [full], from);
+      assert.equal(full.agent.output.slice(from).split(cannotWrite).length, 2, "it says so once");
+      await group.kill(full);
       await group.restart(full);
       await load.finish();
+    });
+
+  it("gets a snapshot into its memory if it starts far behind, and saves it when there is room", async (test) => {
+    if (!disks.every(({ isMounted }) => isMounted)) return test.skip("needs a tmpfs");
+    const load = new Load(group, "far behind", random);
+    const full = await group.follower();
+    await group.kill(full);
+    for (let snapshot = 0; snapshot < 2; snapshot++) {
+      const said = group.running.map(({ agent }) => agent.output.length);
+      await load.acknowledged(between);
+      await Promise.all(group.running.map((server, at) => group.said(/snapshot complete up to/, [server], said[at])));
+    }
+    await diskOf(full).fill(0);
+    await group.restart(full);
+    assert.match(full.agent.output, /cannot write to its disk[^]*Installed remote snapshot/);
+    await diskOf(full).clear(0);
+    await group.said(writesAgain, [full]);
+    await group.kill(full);
+    await group.restart(full);
+    await load.finish();
+  });
+
+  it("answers DNS when the others' are full, too, also after all have restarted, and holds no elections", async (test) => {
+    if (!disks.every(({ isMounted }) => isMounted)) return test.skip("needs a tmpfs");
+    const [first] = group.servers as [Server];
+    assert.equal((await request(first.ports.http, "PUT", "/v1/catalog/register", database)).status, 200);
+    await group.fresh();
+    const from = group.servers.map(({ agent }) => agent.output.length);
+    for (const disk of disks) await disk.fill(0);
+    const failed = () => group.servers.filter(({ agent }, at) => cannotWrite.test(agent.output.slice(from[at])));
+    while (failed().length < 2) await request(first.ports.http, "PUT", "/v1/kv/large", "x".repeat(200_000));
+    const resolveEverywhere = async () => {
+      for (const { agent } of group.servers) assert.deepEqual(await lookUp(agent, "db.service.consul"), ["10.1.2.3"]);
+    };
+    await resolveEverywhere();
+    for (const server of group.servers) await group.terminate(server);
+    for (const disk of disks) await disk.fill(0);
+    await Promise.all(group.servers.map((server) => group.begin(server)));
+    await resolveEverywhere();
+    const stale = await request(first.ports.http, "GET", "/v1/catalog/service/db?stale");
+    assert.deepEqual([stale.status, stale.headers["x-consul-knownleader"]], [200, "false"]);
+    const refused = await request(first.ports.http, "PUT", "/v1/kv/refused", "x");
+    assert.match(refused.body, /^No cluster leader, and this server cannot write to its disk: .*no space left on device/);
+    await answered(first.ports.http, "/v1/operator/autopilot/health", ({ body }) => body.split("WriteFailure").length === 4);
+    const doctor = await run(consulPath, ["doctor", `-http-addr=127.0.0.1:${first.ports.http}`]);
+    for (const { name, agent } of group.servers) {
+      assert.match(doctor.stdout, new RegExp(`The server ${name} cannot write`));
+      assert.doesNotMatch(agent.output, /entering candidate state/);
+    }
+    for (const disk of disks) await disk.clear(0);
+    await group.fresh();
+    assert.equal((await group.sameEverywhere()).has("refused"), false);
+  });
+});
+
+describe("a single server", () => {
+  for (const [shortage, words] of [
+    ["space", /no space left on device/],
+    ["inodes", /no space left on device/],
+    ["read-only", /read-only file system/],
+  ] as const)
+    it(`starts on a disk that it cannot write, answers DNS, refuses writes, and recovers: ${shortage}`, async (test) => {
+      const disk = await FullDisk.make();
+      test.after(() => disk.remove());
+      if (!disk.isMounted) return test.skip("needs a tmpfs");
+      const { folder } = disk;
+      const args = [
+        "-server",
+        "-bootstrap",
+        "-bind=127.0.0.1",
+        `-data-dir=${folder}/data`,
+        `-log-file=${folder}/`,
+        `-pid-file=${folder}/pid`,
+      ];
+      args.push("-node-id=11111111-2222-3333-4444-555555555555", "-encrypt=pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=");
+      const start = async () => {
+        const agent = await RunningAgent.start({ args, ready: /Consul agent running!/ });
+        test.after(() => agent.stop());
+        return agent;
+      };
+      const before = await start();
+      assert.equal((await request(before.ports.http, "PUT", "/v1/catalog/register", database)).status, 200);
+      before.signal("SIGTERM");
+      await before.ended();
+      await disk.fill(0, shortage);
+      const agent = await start();
+      assert.deepEqual(await lookUp(agent, "db.service.consul"), ["10.1.2.3"]);
+      assert.match((await request(agent.ports.http, "PUT", "/v1/kv/a", "x")).body, words);
+      await disk.clear(0);
+      await agent.said(writesAgain);
+      assert.equal((await request(agent.ports.http, "PUT", "/v1/kv/a", "x")).body.trim(), "true");
+      // It has taken the lock meanwhile, which a full disk does not hide.
+      await disk.fill(0);
+      const second = await run(consulPath, ["agent", ...args]);
+      assert.match(second.stdout + second.stderr, /The data directory is in use by process/);
+      await exhaust(agent, [agent], [agent.output.length]);
+      agent.signal("SIGTERM");
+      await agent.ended();
+      assert.match(agent.output, /Exit code/);
     });
 });

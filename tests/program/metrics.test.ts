@@ -17,6 +17,7 @@ const expected: readonly string[] = [
   "Gauges consul.autopilot.failure_tolerance",
   "Gauges consul.autopilot.healthy",
   "Gauges consul.raft.applied_index",
+  "Gauges consul.raft.cannot_write",
   "Gauges consul.raft.commitNumLogs",
   "Gauges consul.raft.last_index",
   "Gauges consul.raft.leader.dispatchNumLogs",

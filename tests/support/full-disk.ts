@@ -7,11 +7,12 @@
  * start, which not every runtime does by itself.
  */
 import { spawnSync } from "node:child_process";
-import { closeSync, mkdirSync, openSync, rmSync, writeFileSync, writeSync } from "node:fs";
+import { closeSync, mkdirSync, openSync, rmSync, statfsSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { consulPath, run, temporaryFolder } from "./program.ts";
 
 const megabytes = 32;
+const inodes = 500;
 const ballast = "ballast";
 
 export class FullDisk {
@@ -34,10 +35,12 @@ export class FullDisk {
     process.once("exit", () => disk?.remove());
     const folder = join(temporaryFolder(), "disk");
     mkdirSync(folder);
-    const mounted = await run("mount", ["-t", "tmpfs", "-o", `size=${megabytes}m`, "tmpfs", folder]).catch((error: Error) => ({
-      code: 1,
-      stderr: error.message,
-    }));
+    const mounted = await run("mount", ["-t", "tmpfs", "-o", `size=${megabytes}m,nr_inodes=${inodes}`, "tmpfs", folder]).catch(
+      (error: Error) => ({
+        code: 1,
+        stderr: error.message,
+      }),
+    );
     if (mounted.code !== 0) {
       writeFileSync(`${folder}.sh`, `#!/bin/sh\ntrap '' XFSZ\nexec ${consulPath} "$@"\n`, { mode: 0o755 });
       console.log(
@@ -48,6 +51,10 @@ export class FullDisk {
     return disk;
   }
 
+  get isMounted(): boolean {
+    return this.#mounted;
+  }
+
   /** The error of a write that fails there. */
   get failure(): RegExp {
     return this.#mounted ? /no space left on device.*Free some space/ : /file too large/i;
@@ -55,15 +62,22 @@ export class FullDisk {
 
   /**
    * From now on, nothing on this disk can grow. If the disk is not mounted, this is true for the
-   * process `pid` only.
+   * process `pid` only. A disk can become read-only only while no file is open for writing.
    */
-  async fill(pid: number): Promise<void> {
+  async fill(pid: number, shortage: "space" | "inodes" | "read-only" = "space"): Promise<void> {
     if (!this.#mounted) {
-      const limited = await run("prlimit", [`--pid=${pid}`, "--fsize=1048576:1048576"]);
+      const limited = await run("prlimit", [`--pid=${pid}`, "--fsize=1048576:"]);
       if (limited.code !== 0) throw new Error(`neither a small disk nor a limit of file sizes can be had: ${limited.stderr}`);
       return;
     }
-    const file = openSync(join(this.folder, ballast), "w");
+    if (shortage === "read-only") return this.#remount("ro");
+    const folder = join(this.folder, ballast);
+    mkdirSync(folder, { recursive: true });
+    if (shortage === "inodes") {
+      for (let left = statfsSync(folder).ffree; left > 0; left--) writeFileSync(join(folder, `empty-${left}`), "");
+      return;
+    }
+    const file = openSync(join(folder, "zeros"), "a");
     try {
       for (const size of [1024 * 1024, 4096]) fillWith(file, new Uint8Array(size));
     } finally {
@@ -71,9 +85,16 @@ export class FullDisk {
     }
   }
 
-  /** Makes room again. A limit of file sizes ends with the process for which it was set. */
-  clear(): void {
-    rmSync(join(this.folder, ballast), { force: true });
+  /** Makes room again. `pid` is as for {@link fill}. */
+  async clear(pid: number): Promise<void> {
+    if (this.#mounted) await this.#remount("rw");
+    else await run("prlimit", [`--pid=${pid}`, "--fsize=unlimited:"]);
+    rmSync(join(this.folder, ballast), { force: true, recursive: true });
+  }
+
+  async #remount(mode: "ro" | "rw"): Promise<void> {
+    const { code, stderr } = await run("mount", ["-o", `remount,${mode}`, this.folder]);
+    if (code !== 0) throw new Error(`cannot remount ${this.folder}: ${stderr}`);
   }
 
   remove(): void {

@@ -2,7 +2,7 @@
  * Judges the health of the cluster's servers. The leader asks each of them every two seconds
  * (Consul 1.8: autopilot).
  *
- *   every 2 s: raftStats of each server ──► alive in gossip, in touch, of the leader's term, not far behind ──► healthy
+ *   every 2 s: raftStats of each server ──► alive in gossip, writes, in touch, of the leader's term, not far behind ──► healthy
  *
  * The failure tolerance is the number of healthy voters above a majority. So many may still be
  * lost.
@@ -27,7 +27,7 @@ export interface HealthView {
   readonly servers: readonly RaftServer[];
   readonly members: readonly Member[];
   readonly datacenter: string;
-  readonly leader: NodeId;
+  readonly leader: NodeId | undefined;
   readonly lastTerm: Term;
   readonly lastIndex: LogIndex;
   /** The statistics of the servers that answered. */
@@ -56,7 +56,7 @@ export function computeHealth(view: HealthView): ClusterHealth {
     const stats = member === undefined ? undefined : view.stats.get(id);
     const contact = stats?.lastContact ?? Number.POSITIVE_INFINITY;
     const status = member?.status ?? "none";
-    const healthy = stats !== undefined && status === "alive" && isHealthy(stats, view);
+    const healthy = stats !== undefined && status === "alive" && view.leader !== undefined && isHealthy(stats, view);
     const last = before.get(id);
     return {
       id,
@@ -71,6 +71,7 @@ export function computeHealth(view: HealthView): ClusterHealth {
       healthy,
       voter,
       ...(member?.readReplica === true && { readReplica: true }),
+      ...(stats?.writeFailure && { writeFailure: stats.writeFailure }),
       // A server that does not answer keeps its time.
       stableSince:
         stats === undefined
@@ -90,6 +91,7 @@ export function computeHealth(view: HealthView): ClusterHealth {
 }
 
 function isHealthy(stats: RaftStats, { settings, contactGrace, lastTerm, lastIndex }: HealthView): boolean {
+  if (stats.writeFailure !== undefined) return false;
   const inTouch = stats.lastContact <= settings.lastContactThreshold + contactGrace;
   return inTouch && stats.lastTerm === lastTerm && lastIndex - stats.lastIndex <= settings.maxTrailingLogs;
 }
@@ -122,6 +124,7 @@ export class HealthWatch {
   /** Counts starts and stops. Work from an earlier stage has no effect. */
   #stage = 0;
   #timer: Timer | undefined;
+  #asking: Promise<ClusterHealth> | undefined;
   readonly #healthyGauge: { set(value: number): void };
   readonly #toleranceGauge: { set(value: number): void };
 
@@ -147,9 +150,20 @@ export class HealthWatch {
     this.#current = { healthy: false, failureTolerance: 0, servers: undefined };
   }
 
-  async #look(stage: number): Promise<void> {
-    const { clock, logger, raft, calls } = this.#options;
-    const begun = clock.monotonic();
+  /**
+   * Asks the servers once, for a cluster that has no leader. None is healthy then, but the result
+   * says which ones cannot write. Callers at the same time share it.
+   */
+  withoutLeader(): Promise<ClusterHealth> {
+    this.#asking ??= this.#ask().then((stats) => {
+      this.#asking = undefined;
+      return computeHealth({ ...this.#view(), leader: undefined, stats, before: [], now: this.#options.clock.wall() });
+    });
+    return this.#asking;
+  }
+
+  async #ask(): Promise<ReadonlyMap<NodeId, RaftStats>> {
+    const { logger, raft, calls } = this.#options;
     const stats = new Map<NodeId, RaftStats>();
     await Promise.all(
       raft.servers().map(async (server) => {
@@ -161,6 +175,13 @@ export class HealthWatch {
         }
       }),
     );
+    return stats;
+  }
+
+  async #look(stage: number): Promise<void> {
+    const { clock } = this.#options;
+    const begun = clock.monotonic();
+    const stats = await this.#ask();
     if (stage !== this.#stage) return;
     this.#current = computeHealth({ ...this.#view(), stats, before: this.#current.servers ?? [], now: clock.wall() });
     this.#healthyGauge.set(this.#current.healthy ? 1 : 0);

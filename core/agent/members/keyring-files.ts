@@ -87,7 +87,10 @@ async function openFile(
   if (content === undefined) {
     if (config.encrypt === "") return undefined;
     const keyring = new Keyring([givenKey(config.encrypt, "Invalid key: ")]);
-    await files.put(name, utf8(JSON.stringify([config.encrypt])));
+    // The configuration has this key, so the next start finds it even without the file.
+    await files
+      .put(name, utf8(JSON.stringify([config.encrypt])))
+      .catch((error: unknown) => logger.log("warn", "failed to write the keyring file", { error: messageOf(error) }));
     return { keyring, storeKeys };
   }
   const path = `${config.dataDir}/${name}`;

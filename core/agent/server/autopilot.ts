@@ -27,8 +27,8 @@ export interface AutopilotOperationsOptions {
   readonly config: Pick<AgentConfig, "datacenter">;
   readonly catalog: Pick<Catalog, "autopilot">;
   readonly store: Pick<ServerStore, "fresh" | "write">;
-  readonly health: Pick<HealthWatch, "current">;
-  readonly raft: Pick<RaftNode, "isLeader">;
+  readonly health: Pick<HealthWatch, "current" | "withoutLeader">;
+  readonly raft: Pick<RaftNode, "isLeader" | "leader" | "writeFailure">;
   readonly calls: Pick<PeerCalls, "atLeader">;
   readonly datacenters: Pick<Datacenters, "store">;
 }
@@ -63,6 +63,7 @@ export class AutopilotOperations implements AutopilotApi {
     const remote = this.#remote(options.datacenter);
     if (remote !== undefined) return remote.call(clusterHealthCall, options);
     if (raft.isLeader()) return health.current;
+    if (raft.writeFailure !== undefined && raft.leader() === undefined) return health.withoutLeader();
     // Waits for a leader, like every other request.
     await store.fresh("default");
     return raft.isLeader() ? health.current : calls.atLeader(clusterHealthCall, options.token);

@@ -15,7 +15,7 @@ export interface GaugesOptions {
   readonly clock: Pick<Clock, "monotonic">;
   readonly metrics: Metrics;
   readonly nodeId: NodeId;
-  readonly raft: Pick<RaftNode, "appliedIndex" | "lastIndex" | "isLeader" | "servers" | "progressOf">;
+  readonly raft: Pick<RaftNode, "appliedIndex" | "lastIndex" | "isLeader" | "servers" | "progressOf" | "writeFailure">;
   readonly sessions: Pick<Sessions, "size">;
   readonly queryCache: Pick<QueryCache, "counts">;
   readonly config: Pick<AgentConfig, "datacenter">;
@@ -33,6 +33,7 @@ export function serverGauges(options: GaugesOptions): () => void {
   const isLeader = metrics.gauge("server.isLeader");
   const appliedIndex = metrics.gauge("raft.applied_index");
   const lastIndex = metrics.gauge("raft.last_index");
+  const cannotWrite = metrics.gauge("raft.cannot_write");
   const timedSessions = metrics.gauge("session_ttl.active");
   const blocking = metrics.gauge("rpc.queries_blocking");
   const lastContact = metrics.sample("raft.leader.lastContact");
@@ -41,6 +42,7 @@ export function serverGauges(options: GaugesOptions): () => void {
     isLeader.set(raft.isLeader() ? 1 : 0);
     appliedIndex.set(raft.appliedIndex);
     lastIndex.set(raft.lastIndex);
+    cannotWrite.set(raft.writeFailure === undefined ? 0 : 1);
     timedSessions.set(sessions.size);
     blocking.set(queryCache.counts.waiters);
     if (!raft.isLeader()) return;

@@ -22,7 +22,7 @@ export interface PeerCallsOptions {
   readonly nodeId: NodeId;
   readonly config: Pick<AgentConfig, "datacenter">;
   readonly peers: Pick<Peers, "addressOf">;
-  readonly raft: Pick<RaftNode, "leader" | "lastContact" | "lastIndex" | "lastTerm">;
+  readonly raft: Pick<RaftNode, "leader" | "lastContact" | "lastIndex" | "lastTerm" | "writeFailure">;
 }
 
 export class PeerCalls {
@@ -69,6 +69,7 @@ export class PeerCalls {
   }
 }
 
-export function raftStatsOf(raft: Pick<RaftNode, "lastContact" | "lastIndex" | "lastTerm">): RaftStats {
-  return { lastContact: raft.lastContact(), lastTerm: raft.lastTerm, lastIndex: raft.lastIndex };
+export function raftStatsOf(raft: Pick<RaftNode, "lastContact" | "lastIndex" | "lastTerm" | "writeFailure">): RaftStats {
+  const { lastTerm, lastIndex, writeFailure } = raft;
+  return { lastContact: raft.lastContact(), lastTerm, lastIndex, ...(writeFailure && { writeFailure }) };
 }

@@ -10,7 +10,7 @@ import type { ClusterApi } from "../../api/cluster.ts";
 
 export interface ServerStatsOptions {
   readonly config: AgentConfig;
-  readonly raft: Pick<RaftNode, "status">;
+  readonly raft: Pick<RaftNode, "status" | "writeFailure">;
   readonly cluster: Pick<ClusterApi, "datacenters" | "leader">;
   readonly members: Pick<Members, "stats">;
   readonly leader: Pick<Leader, "leading">;
@@ -28,7 +28,7 @@ export function serverStats(options: ServerStatsOptions): Readonly<Record<string
       leader_addr: cluster.leader(),
       server: "true",
     },
-    raft: status === undefined ? {} : raftStats(status),
+    raft: status === undefined ? {} : { ...raftStats(status), ...(raft.writeFailure && { write_failure: raft.writeFailure }) },
     ...members.stats(),
   };
 }

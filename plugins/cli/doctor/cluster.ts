@@ -2,6 +2,7 @@
 import type { HttpClientResponse } from "../../../core/ports/http.ts";
 import { type Address, formatAddress } from "../../../core/ports/net.ts";
 import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
+import { text } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import {
   type Autopilot,
@@ -25,7 +26,7 @@ import { listed, type Report, shown, spanText } from "./report.ts";
 
 type Check = (agent: AgentReader, report: Report) => Promise<void>;
 
-export const clusterChecks = { quorum, members, ports, releases, clock, certificates, acl, tls, gossip, memory, backup };
+export const clusterChecks = { quorum, members, ports, releases, clock, certificates, acl, tls, gossip, memory, disk, backup };
 
 /** Ports are tried at so many members, servers first. */
 const probedMembersMax = 64;
@@ -33,6 +34,8 @@ const probesAtOnceMax = 32;
 const clockTimeout: Millis = 3000;
 /** Tokens, certificates and join codes expire by the clock. NTP keeps it within much less. */
 const skewMax: Millis = 2000;
+/** A server that cannot write answers within two seconds. Another one would wait for a leader. */
+const leaderlessTimeout: Millis = 3000;
 const mebibyte = 1024 * 1024;
 
 export async function checkCluster(agent: AgentReader, report: Report, skipped: readonly string[]): Promise<void> {
@@ -213,6 +216,30 @@ async function memory(agent: AgentReader, report: Report): Promise<void> {
   const fix = "Delete keys or deregister services, or give the servers more memory.";
   if (use.state === "full") report.critical("memory", `${problem}, so as the leader it refuses writes that add data.`, fix);
   if (use.state === "near-limit") report.warning("memory", `${problem}.`, fix);
+}
+
+async function disk(agent: AgentReader, report: Report): Promise<void> {
+  const path = "/v1/operator/autopilot/health";
+  const hasLeader = (await agent.read<{ Servers: Peer[] | null }>("/v1/operator/raft/configuration"))?.Servers?.some(
+    ({ Leader }) => Leader,
+  );
+  const autopilot = hasLeader
+    ? await agent.read<Autopilot>(path, {})
+    : await agent
+        .send(path, {}, leaderlessTimeout)
+        .then(({ body }) => JSON.parse(text(body)) as Autopilot | null)
+        .catch(() => undefined); // the check of the quorum reports that there is no leader
+  const failures = new Map((autopilot?.Servers ?? []).map(({ Name, WriteFailure }) => [Name, WriteFailure]));
+  const self = await agent.self();
+  if (self?.Stats.raft?.write_failure) failures.set(self.Config.NodeName, self.Stats.raft.write_failure);
+  const fix = "Free space and inodes, or make the file system writable. The server then writes again by itself.";
+  for (const [name, failure] of failures)
+    if (failure)
+      report.critical(
+        "disk",
+        `The server ${shown(name ?? "")} cannot write, so it does not count for the quorum. ${shown(failure)}`,
+        fix,
+      );
 }
 
 async function backup(agent: AgentReader, report: Report): Promise<void> {

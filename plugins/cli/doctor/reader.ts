@@ -24,7 +24,10 @@ const optionalPath = "/v1/operator/snapshot-schedule";
 export interface Self {
   readonly Config: { readonly NodeName: string; readonly Datacenter: string; readonly Server: boolean };
   readonly Member: { readonly Addr: string };
-  readonly Stats: { readonly serf_lan?: { readonly encrypted?: string; readonly members?: string } };
+  readonly Stats: {
+    readonly serf_lan?: { readonly encrypted?: string; readonly members?: string };
+    readonly raft?: { readonly write_failure?: string };
+  };
   readonly DebugConfig: {
     readonly ACLsEnabled?: boolean;
     readonly ACLDefaultPolicy?: string;
@@ -73,10 +76,10 @@ export class AgentReader {
   }
 
   /** Resolves with any status, and rejects if there is no answer. */
-  send(path: string, query: QueryParameters = {}): Promise<HttpClientResponse> {
+  send(path: string, query: QueryParameters = {}, timeout = requestTimeout): Promise<HttpClientResponse> {
     const cancel = new CancelSource();
     const sent = this.#api.send({ method: "GET", path, query, cancel, responseBytesMax });
-    return withTimeout(this.context.clock, requestTimeout, sent).finally(() => cancel.abort());
+    return withTimeout(this.context.clock, timeout, sent).finally(() => cancel.abort());
   }
 
   /**

@@ -146,7 +146,8 @@ function serverJson(server: ServerHealth): string {
     `{"ID":${jsonString(server.id)},"Name":${jsonString(server.name)},"Address":${jsonString(server.address)},` +
     `"SerfStatus":${jsonString(server.status)},"Version":${jsonString(server.version)},"Leader":${server.leader},` +
     `"LastContact":${durationJson(server.lastContact)},"LastTerm":${server.lastTerm},"LastIndex":${server.lastIndex},` +
-    `"Healthy":${server.healthy},"Voter":${server.voter},"StableSince":${jsonString(timeOf(server.stableSince))}}`
+    `"Healthy":${server.healthy},"Voter":${server.voter},"StableSince":${jsonString(timeOf(server.stableSince))}` +
+    `${server.writeFailure === undefined ? "" : `,"WriteFailure":${jsonString(server.writeFailure)}`}}`
   );
 }
 

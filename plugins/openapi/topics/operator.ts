@@ -68,7 +68,19 @@ const verdict: Fields = {
 const health = named(
   "ClusterHealth",
   "The health of the servers, as the leader judges it.",
-  object({ ...verdict, Servers: orNull(list(object({ ...server, SerfStatus: string, ...each("Leader Voter", boolean) }))) }),
+  object({
+    ...verdict,
+    Servers: orNull(
+      list(
+        object({
+          ...server,
+          SerfStatus: string,
+          ...each("Leader Voter", boolean),
+          "WriteFailure?": [string, "Why the server cannot write to its disk. Only Proconsul has it."],
+        }),
+      ),
+    ),
+  }),
 );
 
 const serverState = object({

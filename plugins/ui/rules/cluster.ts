@@ -32,6 +32,8 @@ export interface Report {
   readonly LastTerm: number;
   readonly LastIndex: number;
   readonly StableSince: string;
+  readonly Name?: string;
+  readonly WriteFailure?: string;
 }
 
 /** The answer of /v1/operator/autopilot/health. */

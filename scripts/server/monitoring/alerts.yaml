@@ -25,6 +25,13 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has no leader, so nothing can be written."
 
+      - alert: ConsulServerCannotWrite
+        expr: consul_raft_cannot_write == 1
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot write to its disk, so it does not count for the quorum."
+
       # A former leader shows its last values until they expire, so only the current one counts.
       - alert: ConsulServerUnhealthy
         expr: max by (job) (consul_autopilot_healthy and on (job, instance) consul_server_isLeader == 1) == 0

@@ -49,6 +49,18 @@ tests:
           - exp_labels: { severity: critical, job: consul }
             exp_annotations: { summary: "consul has no leader, so nothing can be written." }
 
+  - name: a server cannot write for some minutes
+    interval: 1m
+    input_series:
+      - { series: 'consul_raft_cannot_write{job="consul", instance="s1"}', values: "0 1 1 1 0" }
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: ConsulServerCannotWrite
+        exp_alerts:
+          - exp_labels: { severity: critical, job: consul, instance: s1 }
+            exp_annotations: { summary: "s1 cannot write to its disk, so it does not count for the quorum." }
+      - { eval_time: 4m, alertname: ConsulServerCannotWrite, exp_alerts: [] }
+
   - name: only the current leader judges the servers
     interval: 1m
     input_series:

@@ -126,6 +126,6 @@ async function keptRecovery(files: FileStore, held: StoredState): Promise<Recove
     });
   }
   if (!isOutdated(recovered, held)) return recovered;
-  await files.delete(recoveredName);
+  await files.delete(recoveredName).catch(() => undefined); // the next start tries again
   return undefined;
 }
