@@ -18,8 +18,8 @@
  *    entries only once they are durable.
  *  - purged ≤ snapshot ≤ applied ≤ committed ≤ last, and applied ≤ durable unless a snapshot covers
  *    it
- *  - A leader steps down when its disk finishes no part of a write for an election timeout, unless it
- *    is the only voter. Otherwise its heartbeats would let a leader with a dead disk stay leader.
+ *  - A leader steps down when its disk finishes no part of a write for an election timeout, while
+ *    a majority is ahead of it. Otherwise its heartbeats would let it stay leader with a dead disk.
  *  - After a failed write, a server promises nothing until it can write again. Meanwhile it applies
  *    committed entries that it has only in memory (disk.ts).
  *

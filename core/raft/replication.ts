@@ -256,6 +256,7 @@ function commitTo(raft: RaftState, index: LogIndex): void {
   const target = Math.min(index, log.last);
   if (target <= log.committed) return;
   if (leadership !== undefined) {
+    if (log.committed <= log.durable) leadership.overtakenAt = raft.now;
     // Only entries that this leader appended were counted. Older ones, which it had when it was
     // elected, may be committed later and are not subtracted.
     const counted = Math.max(log.committed, leadership.firstIndex - 1);

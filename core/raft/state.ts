@@ -83,6 +83,8 @@ export class Leadership {
   handedOver = false;
   /** Bytes of the entries that this leader appended and that are not committed yet. */
   uncommittedBytes = 0;
+  /** When the commit index last passed the end of this leader's own durable log. */
+  overtakenAt: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(firstIndex: LogIndex, now: Millis) {
     this.firstIndex = firstIndex;
@@ -343,13 +345,14 @@ export class RaftState {
   }
 
   /**
-   * When this leader steps down because its disk seems to hang. Never when it is the only
-   * voter: nobody else could lead meanwhile, and clients that wait for their proposals would lose
-   * the results.
+   * When this leader steps down because its disk seems to hang. Only while a majority has stored
+   * entries that its own disk has not. Otherwise, as when all disks hang, nobody could lead instead,
+   * and reads and the renewals of sessions would end, too.
    */
   get diskDeadline(): Millis {
-    if (this.inFlight === undefined || this.isSoleVoter) return Number.POSITIVE_INFINITY;
-    return this.inFlight.progressAt + this.timing.election;
+    const { inFlight, leadership, log } = this;
+    if (inFlight === undefined || leadership === undefined || log.committed <= log.durable) return Number.POSITIVE_INFINITY;
+    return Math.max(inFlight.progressAt, leadership.overtakenAt) + this.timing.election;
   }
 
   #dropLeadership(): void {

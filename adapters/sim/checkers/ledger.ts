@@ -15,7 +15,7 @@
  *   acknowledged means durable     what a follower acknowledges, its disk would show after a crash
  *   acknowledged means equal       …and is what the leader of that term has there
  *   commit never falls             in one life of a server
- *   a stalled leader steps down    the disk of a leader that is not alone finishes something in each election timeout
+ *   a stalled leader steps down    the disk of a leader that is behind a majority finishes something in each election timeout
  *   a server that cannot write goes on       a failed write ends no process; liveness shows that it writes again
  *   a server that cannot write only follows  it neither leads nor campaigns after a failed write
  *   stale reads go on              …and applies what it knows to be committed

@@ -113,6 +113,7 @@ export class Replica {
   readonly #random: Random;
   /** When the disk was given a write, or last finished a part of it, by the own clock. */
   #writeSince: Millis | undefined;
+  #behindSince: Millis | undefined;
   /** True if the store has refused the last write. */
   #hasFailed = false;
   /** The last term in which it applied an entry as the leader. */
@@ -197,9 +198,14 @@ export class Replica {
     return this.driver.isLeader() && this.driver.leaseValid() ? this.machine.term : undefined;
   }
 
-  /** How long the disk has finished no part of a write, by its own clock; 0 when it is idle. */
-  get diskMillis(): Millis {
-    return this.#writeSince === undefined ? 0 : this.#options.clock.monotonic() - this.#writeSince;
+  /**
+   * How long the disk has finished no part of a write while others have committed more than it
+   * holds, by its own clock. Call this after each event.
+   */
+  diskMillis(): Millis {
+    const now = this.#options.clock.monotonic();
+    this.#behindSince = this.machine.commitIndex > this.machine.durableIndex ? (this.#behindSince ?? now) : undefined;
+    return now - Math.max(this.#writeSince ?? now, this.#behindSince ?? now);
   }
 
   /**

@@ -215,7 +215,8 @@ export class GroupServer implements Machine {
     // A turn may be late, and then the timer that it sets.
     const grace = 1 + 2 * faults.latenessMax;
     const reacts = !this.paused && now > this.#reactsSince + grace;
-    ledger.stepped(this.id, machine, reacts ? replica.diskMillis - grace : 0, faults.timing.election, this.#group.leaseTerms);
+    const stalled = replica.diskMillis();
+    ledger.stepped(this.id, machine, reacts ? stalled - grace : 0, faults.timing.election, this.#group.leaseTerms);
   }
 
   #wakeUp(): void {

@@ -2,6 +2,7 @@ import { MemoryRaftStore, MemorySnapshotStore } from "../../../adapters/shared/m
 import type { RaftWrite } from "../../../core/ports/storage.ts";
 import { entryCommand, entryConfiguration, entryNoop } from "../../../core/raft/messages.ts";
 import { type Bytes, concat, text, utf8 } from "../../../core/types/bytes.ts";
+import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { openSingle } from "../../support/raft-driver.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
@@ -161,6 +162,39 @@ describe("a Raft driver that is alone", () => {
     await Promise.all([stuck, behind]);
     assert.equal(leaders.length, changes);
     await driver.stop();
+  });
+
+  it("stops leading when its disk is full, tries again, and never applies the write that it refused", async () => {
+    const store = new MemoryRaftStore();
+    const { driver, clock, applied, leaders, fatal } = await openSingle({ store });
+    await settle();
+    const write = store.write.bind(store);
+    let attempts = 0;
+    store.write = async (batch) => {
+      // The first batch reaches the disk although it fails.
+      if (attempts++ === 0) await write(batch);
+      throw new AgentError("storage-failed", { message: "no space" });
+    };
+    await assert.rejects(driver.propose(utf8("refused")), { code: "leadership-lost", message: /: no space$/ });
+    const events = leaders.length;
+    for (let step = 0; step < 20; step++) {
+      await clock.advance(52);
+      await settle();
+    }
+    assert.deepEqual([driver.writeFailure, leaders.length, attempts > 10 && attempts < 30], ["no space", events, true]);
+    await assert.rejects(driver.propose(utf8("x")), { code: "no-leader" });
+    store.write = write;
+    for (let step = 0; step < 3; step++) {
+      await clock.advance(52);
+      await settle();
+    }
+    await driver.propose(utf8("accepted"));
+    for (const entries of [applied, (await store.load()).entries])
+      assert.deepEqual(
+        entries.filter(({ type }) => type === entryCommand).map(({ data }) => text(data)),
+        ["accepted"],
+      );
+    assert.deepEqual([driver.writeFailure, fatal], [undefined, []]);
   });
 
   it("stops for good when a write fails with another error than `storage-failed`", async () => {
