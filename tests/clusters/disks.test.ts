@@ -84,7 +84,7 @@ describe("a server whose disk is full", () => {
   before(async () => {
     for (let server = 0; server < 3; server++) disks.push(await FullDisk.make());
     group = await Group.start({
-      hcl: 'raft_snapshot_threshold = 50 raft_trailing_logs = 20 raft_snapshot_interval = "1s" rpc_hold_timeout = "2s"',
+      hcl: 'raft_snapshot_threshold = 50 raft_trailing_logs = 20 raft_snapshot_interval = "1s"',
       folders: disks.map(({ folder }) => join(folder, "data")),
       commands: disks.map(({ command }) => command),
     });
