@@ -33,7 +33,7 @@ export function retryingFileSystem(fileSystem: FileSystem, shortages: Shortages)
   };
 }
 
-/** The same calls, but each one that can change something first waits for `permit`, or fails with it. */
+/** The same calls, but those that can change something wait for `permit`, and fail with it. */
 export function guardedFileSystem(fileSystem: FileSystem, permit: () => Promise<void>): FileSystem {
   const guarded = <Args extends unknown[], Result>(call: (...args: Args) => Promise<Result>) => {
     return (...args: Args) => permit().then(() => call.apply(fileSystem, args));

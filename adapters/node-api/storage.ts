@@ -46,8 +46,8 @@ export interface OpenStorageOptions {
 
 /**
  * Rejects with `storage-failed` if the directory cannot be used, if another agent is using it, or
- * if it has the format of a later release. A directory on a disk that is full or read-only is opened
- * without its lock. Each write then tries to take the lock first, and fails without it.
+ * if it has the format of a later release. A directory on a disk that is full or read-only is
+ * opened without its lock. Each write then tries to take the lock first, and fails without it.
  */
 export async function openStorage(options: OpenStorageOptions): Promise<Storage> {
   const { dataDirectory, clock, crypto, logger } = options;

@@ -58,8 +58,8 @@ export interface Directory {
 }
 
 /**
- * True for the error of a disk that is full, read-only or broken. That may pass while an agent runs,
- * unlike a wrong path or missing permissions. Errors of files have Go's words on every runtime.
+ * True for the error of a disk that is full, read-only or broken. That may pass while an agent
+ * runs, unlike a wrong path or missing permissions. File errors have Go's words on every runtime.
  */
 export function isDiskFailure(error: unknown): boolean {
   return /no space left on device|disk quota exceeded|file too large|read-only file system|input\/output error/.test(

@@ -346,8 +346,8 @@ export class RaftState {
 
   /**
    * When this leader steps down because its disk seems to hang. Only while a majority has stored
-   * entries that its own disk has not. Otherwise, as when all disks hang, nobody could lead instead,
-   * and reads and the renewals of sessions would end, too.
+   * entries that its own disk has not. Otherwise, as when all disks hang, nobody could lead
+   * instead, and reads and the renewals of sessions would end, too.
    */
   get diskDeadline(): Millis {
     const { inFlight, leadership, log } = this;

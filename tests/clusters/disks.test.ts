@@ -125,7 +125,7 @@ describe("a server whose disk is full", () => {
 
   it("gets a snapshot into its memory if it starts far behind, and saves it when there is room", async (test) => {
     if (!disks.every(({ isMounted }) => isMounted)) return test.skip("needs a tmpfs");
-    const load = new Load(group, "far behind", random);
+    const load = new Load(group, "unsaved", random);
     const full = await group.follower();
     await group.kill(full);
     for (let snapshot = 0; snapshot < 2; snapshot++) {
@@ -135,7 +135,7 @@ describe("a server whose disk is full", () => {
     }
     await diskOf(full).fill(0);
     await group.restart(full);
-    assert.match(full.agent.output, /cannot write to its disk[^]*Installed remote snapshot/);
+    assert.match(full.agent.output, /cannot write to its disk.*Installed remote snapshot/s);
     await diskOf(full).clear(0);
     await group.said(writesAgain, [full]);
     await group.kill(full);

@@ -101,12 +101,15 @@ describe("a log on disk", () => {
       await again.store.close();
     }));
 
-  it("refuses everything after a failed write", () =>
+  it("is read back after a failed write, and refuses to go on if confirmed records are gone", () =>
     inTemporary(async (directory) => {
       const { store } = await openLog(directory);
       const huge: RaftWrite = { entries: [entry(1, 1, new Uint8Array(70 * 1024 * 1024))] };
       await assert.rejects(store.write(huge));
-      await assert.rejects(store.write({ entries: [entry(1, 1)] }));
+      await store.write({ entries: [entry(1, 1)] });
+      await assert.rejects(store.write(huge));
+      await truncate(join(directory, (await segments(directory))[0] as string), 512);
+      await assert.rejects(store.write({ entries: [entry(2, 1)] }), { code: "wal-corrupt", message: /it ends before record 1/ });
       await store.close();
     }));
 
