@@ -1,3 +1,4 @@
+import { pauseAwareClock } from "../../core/ports/clock.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";
 import type { HttpClient, HttpClientRequest, HttpClientResponse } from "../../core/ports/http.ts";
 import { redirected } from "./http-redirect.ts";
@@ -36,7 +37,10 @@ async function follow(
   const ending = new CancelSource();
   const abort = (error: AgentError): void => ending.abort(error);
   const onCancel = (): void => abort(new AgentError("cancelled", { message: "context canceled", cause: request.cancel?.reason }));
-  const timer = request.timeout === undefined ? undefined : dependencies.clock.after(request.timeout, () => abort(timedOut()));
+  const timer =
+    request.timeout === undefined
+      ? undefined
+      : pauseAwareClock(dependencies.clock).after(request.timeout, () => abort(timedOut()));
   const endsAt = dependencies.clock.monotonic() + (request.timeout ?? Infinity);
   request.cancel?.addEventListener("abort", onCancel);
   if (request.cancel?.aborted === true) onCancel();

@@ -32,6 +32,8 @@ const roundsPerTimeout = 10;
  * proves nothing any more.
  */
 const roundTimesMax = 64;
+/** A leader outlasts one long pause in this many heartbeat timeouts, by default a minute. */
+const timeoutsBetweenPauses = 12;
 /** The part of the lease that the leader uses. */
 const leaseShare = 0.9;
 /**
@@ -128,16 +130,17 @@ function majorityContact(raft: RaftState): Millis {
 /**
  * True when this leader must step down because no majority answers: another server may lead without
  * its knowing. But a leader whose own process was paused (a starved machine, a long computation)
- * has sent no heartbeats, so it first asks again. It does that once, until the others are heard
- * again.
+ * has sent no heartbeats, so it first asks again. It does that only once in a while, because a
+ * leader that is paused again and again slows down every write.
  */
 export function majorityIsSilent(raft: RaftState): boolean {
   const { leadership, now, timing } = raft;
   if (leadership === undefined) return false;
-  const heard = majorityContact(raft);
+  if (now - Math.max(majorityContact(raft), leadership.pausedAt) <= timing.lease) return false;
   const wasPaused = now > leadership.nextHeartbeat + timing.heartbeat / roundsPerTimeout;
-  if (wasPaused && heard > leadership.pausedAt) leadership.pausedAt = now;
-  return now - Math.max(heard, leadership.pausedAt) > timing.lease;
+  if (!wasPaused || now < leadership.pausedAt + timeoutsBetweenPauses * timing.heartbeat) return true;
+  leadership.pausedAt = now;
+  return false;
 }
 
 function advanceRound(raft: RaftState, leadership: Leadership): void {

@@ -305,10 +305,25 @@ describe("a group of Raft drivers", () => {
       process.halt();
       await group.pass(700);
       process.resume();
-      await group.pass(500);
+      await group.pass(12_000);
     }
     assert.equal(leader.isLeader(), true);
     assert.equal(leader.state().term, term);
+    await group.stopAll();
+  });
+
+  it("loses a leader that is paused twice within a short time, although its followers answer", async () => {
+    const group = await began();
+    const { leader } = group;
+    const { process } = group.members.get(leader.state().id) as Member;
+    for (const isKept of [true, false]) {
+      process.halt();
+      await group.pass(700);
+      process.resume();
+      // The next pause begins between two heartbeats, so no answer waits in a socket.
+      await group.pass(250);
+      assert.equal(leader.isLeader(), isKept);
+    }
     await group.stopAll();
   });
 
