@@ -240,6 +240,10 @@ async function disk(agent: AgentReader, report: Report): Promise<void> {
         `The server ${shown(name ?? "")} cannot write, so it does not count for the quorum. ${shown(failure)}`,
         fix,
       );
+  const unwritten = self?.Stats.agent?.write_failure;
+  if (!unwritten) return;
+  const problem = `This agent cannot write changes of its services and checks, so a restart may undo them. ${shown(unwritten)}`;
+  report.warning("disk", problem, fix.replace("server", "agent"));
 }
 
 async function backup(agent: AgentReader, report: Report): Promise<void> {

@@ -27,6 +27,7 @@ export interface Self {
   readonly Stats: {
     readonly serf_lan?: { readonly encrypted?: string; readonly members?: string };
     readonly raft?: { readonly write_failure?: string };
+    readonly agent?: { readonly write_failure?: string };
   };
   readonly DebugConfig: {
     readonly ACLsEnabled?: boolean;
