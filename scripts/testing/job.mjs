@@ -6,6 +6,7 @@ import { join } from "node:path";
 
 /** Ends only jobs that hang. No test runner can end a test that blocks its thread. */
 const defaultTimeoutSeconds = 600;
+const longTimeoutSeconds = 3600;
 /** A job gets this long to clean up after SIGTERM. */
 const graceMillis = 5000;
 
@@ -28,7 +29,8 @@ export function runJob({ command: [program, ...args], env }, onOutput = () => {}
   const folder = mkdtempSync(join(tmpdir(), "pc-"));
   // Some tests act as other users.
   chmodSync(folder, 0o755);
-  const timeoutMillis = Number(env.TEST_TIMEOUT ?? defaultTimeoutSeconds) * 1000;
+  const timeoutMillis =
+    Number(env.TEST_TIMEOUT ?? (env.TEST_TIER === "long" ? longTimeoutSeconds : defaultTimeoutSeconds)) * 1000;
   const started = performance.now();
   const child = spawn(program, args, { env: { ...env, TMPDIR: folder }, stdio: ["ignore", "pipe", "pipe"], detached: true });
   const pieces = [];

@@ -47,7 +47,9 @@ function parseOptions() {
 async function build(jobs) {
   const tests = jobs.filter(({ test }) => test !== undefined);
   const bundles = await bundleTests([...new Set(tests.map(({ test }) => test))], outdir);
-  const runtimes = new Set(tests.filter(({ test }) => needsProgram(bundles.get(test).imports)).map(({ runtime }) => runtime));
+  const runtimes = new Set(
+    tests.filter(({ test }) => needsProgram(bundles.get(test).imports)).flatMap(({ programs }) => programs),
+  );
   for (const runtime of runtimes) await prepareProgram(runtime);
   return bundles;
 }
@@ -117,11 +119,8 @@ await runScript("test", async () => {
   // The reader has gone, as after `scripts/test | head`.
   process.stdout.on("error", interrupt);
   if (options.tier !== "default") await installSystemPrograms(options.tier);
-  // The search for the rarest planted errors needs this many seeds, and more time.
-  if (options.tier === "long") {
-    process.env.MUTATION_SEEDS ??= "4000";
-    process.env.TEST_TIMEOUT ??= "3600";
-  }
+  // The search for the rarest planted errors needs this many seeds.
+  if (options.tier === "long") process.env.MUTATION_SEEDS ??= "4000";
   if (options.watch) return watchAndRun(choose, options);
   // process.exit() would cut off the report where a pipe is slow to take it.
   process.exitCode = (await runJobs(jobs, await build(jobs), options)) ? 0 : 1;

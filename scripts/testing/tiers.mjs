@@ -11,6 +11,8 @@ const tiers = ["default", "all", "long"];
  * it on all three. Slow folders come first, so that short files fill the cores at the end.
  */
 const rows = [
+  { files: /^history\/checkers$/, once: "default" },
+  { files: /^history\//, once: "long" },
   // Only this tier installs the two programs, which are large.
   { files: /^interop\/(?:nomad|vault)$/, once: "long", everywhere: "long" },
   // These are the slowest files whose subject also has a quicker test in --all.
@@ -78,13 +80,17 @@ const rows = [
 ];
 
 /** These tests run on Node, and start `consul` on the job's runtime. All others run on it. */
-const drivenByNode = /^(?:program|clusters|interop|console|targets)\/|^docs\/(?!translations)/;
+const drivenByNode = /^(?:program|clusters|interop|console|targets)\/|^docs\/(?!translations)|^history\/(?!checkers)/;
 
 /** These tests create network interfaces, or need a fixed address. Others must not see either. */
-const ownNetwork = /^(?:clusters\/partition|program\/(?:mdns|data-format)|targets\/(?:container|compose))$/;
+const ownNetwork =
+  /^(?:clusters\/partition|history\/(?:proconsul|consul)|program\/(?:mdns|data-format)|targets\/(?:container|compose))$/;
 
 /** These tests also run with single executables. They cover what such a file could lack. */
 const ofExecutables = /^program\/(?:server|plugins|console-page|process)$/;
+
+/** These tests start `consul` on all three runtimes at once. */
+const mixesRuntimes = /^history\/proconsul$/;
 
 const defaultGates = ["types", "lint", "style", "reference"];
 
@@ -124,6 +130,7 @@ function testJob(test, runtime, tier) {
     tier,
     runtime,
     runner: drivenByNode.test(test) ? "node" : runtime,
+    programs: mixesRuntimes.test(test) ? runtimeNames : [runtime],
     hasOwnNetwork: ownNetwork.test(test),
     env: { TEST_TIER: tier },
   };

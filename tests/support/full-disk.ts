@@ -11,7 +11,7 @@ import { closeSync, mkdirSync, openSync, rmSync, statfsSync, writeFileSync, writ
 import { join } from "node:path";
 import { consulPath, run, temporaryFolder } from "./program.ts";
 
-const megabytes = 32;
+const megabytesMax = 64;
 const inodes = 500;
 const ballast = "ballast";
 
@@ -29,7 +29,7 @@ export class FullDisk {
     return this.#mounted ? undefined : `${this.folder}.sh`;
   }
 
-  static async make(): Promise<FullDisk> {
+  static async make(megabytes = 32): Promise<FullDisk> {
     let disk: FullDisk | undefined;
     // Registered first, so that the disk is unmounted before its folder removes itself.
     process.once("exit", () => disk?.remove());
@@ -104,8 +104,8 @@ export class FullDisk {
 
 function fillWith(file: number, block: Uint8Array): void {
   try {
-    // A disk of this size is full after that many blocks.
-    for (let written = 0; written <= megabytes * 1024 * 1024; ) {
+    // The largest disk is full after that many blocks.
+    for (let written = 0; written <= megabytesMax * 1024 * 1024; ) {
       const bytes = writeSync(file, block);
       if (bytes === 0) return;
       written += bytes;

@@ -32,7 +32,7 @@ const answerTimeout = 4000;
  * The error of an operation that was certainly not carried out, because there was no leader. After
  * any other error it may have been.
  */
-const notCarriedOut = /^(rpc error making call: )*No cluster leader(, and this server cannot write .*)?$/;
+export const notCarriedOut = /^(rpc error making call: )*No cluster leader(, and this server cannot write .*)?$/;
 
 /**
  * A generator with the seed CLUSTER_SEED or, by default, with a new one each time. The seed is

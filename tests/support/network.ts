@@ -27,8 +27,12 @@ export class Network {
   readonly #id = `pc${process.pid % 100_000}`;
   readonly #subnet: string;
   readonly #hub = `${this.#id}hub`;
+  readonly #program: string;
+  /** The namespaces that have rules of {@link block}. */
+  readonly #filtered = new Set<string>();
 
-  private constructor(number: number, count: number) {
+  private constructor(number: number, count: number, program: string) {
+    this.#program = program;
     this.#subnet = `10.${100 + number}.7`;
     process.once("exit", () => this.remove());
     try {
@@ -41,10 +45,10 @@ export class Network {
 
   /**
    * Rejects where namespaces cannot be made. That needs root and the program `ip` (Debian:
-   * iproute2).
+   * iproute2). `program` is the `consul` that the machines run.
    */
-  static async create(count: number): Promise<Network> {
-    return new Network((await ownPortRange()).number, count);
+  static async create(count: number, program = consulPath): Promise<Network> {
+    return new Network((await ownPortRange()).number, count, program);
   }
 
   /** Why namespaces cannot be made here; undefined when they can. */
@@ -65,8 +69,25 @@ export class Network {
     for (const at of machines) this.#plug(at, "right");
   }
 
+  /**
+   * Drops the packets that one machine sends to the ports of another for RPC and gossip, as a
+   * firewall does. Calls in the other direction still work. It needs `nft` (Debian: nftables).
+   */
+  block({ from, to }: { readonly from: Machine; readonly to: Machine }): void {
+    const rules = [
+      "add table ip blocked",
+      "add chain ip blocked input { type filter hook input priority 0; }",
+      `add rule ip blocked input ip saddr ${from.address} meta l4proto { tcp, udp } th dport 8300-8302 drop`,
+    ];
+    ip("netns", "exec", to.namespace, "nft", rules.join("; "));
+    this.#filtered.add(to.namespace);
+  }
+
+  /** Undoes {@link cut} and {@link block}. */
   heal(): void {
     for (const at of this.machines.keys()) this.#plug(at, "left");
+    for (const namespace of this.#filtered) ip("netns", "exec", namespace, "nft", "delete table ip blocked");
+    this.#filtered.clear();
   }
 
   remove(): void {
@@ -102,7 +123,7 @@ export class Network {
       ip("-n", this.#hub, "link", "set", `port${at}`, "up");
       this.#plug(at, "left");
       const command = join(folder, name);
-      writeFileSync(command, `#!/bin/sh\nexec ip netns exec ${name} ${consulPath} "$@"\n`);
+      writeFileSync(command, `#!/bin/sh\nexec ip netns exec ${name} ${this.#program} "$@"\n`);
       chmodSync(command, 0o755);
       return { address, namespace: name, command };
     });

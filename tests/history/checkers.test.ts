@@ -1,0 +1,187 @@
+/** Each checker of the history test accepts a right history, and finds the planted anomalies. */
+import { assert, describe, it } from "../support/harness.ts";
+import { type Check, checkers } from "./checkers.ts";
+import type { F, FaultKind, History, Input, Op, Value } from "./history.ts";
+
+type Span = readonly [invoke: number, complete: number];
+
+function ok<Name extends F>([invoke, complete]: Span, f: Name, input: Input<Name>, value: Value<Name>): Op {
+  return { process: 0, node: "s1", invoke, complete, f, input, type: "ok", value } as Op;
+}
+const info = (op: Op): Op => ({ ...op, type: "info", error: "no answer" });
+const fail = (op: Op): Op => ({ ...op, type: "fail", error: "No cluster leader" });
+
+/** `accepts` and `rejects` have histories by their description. */
+function specify(check: Check, { accepts, rejects }: Record<"accepts" | "rejects", Record<string, History>>): void {
+  describe(`the checker "${check}"`, () => {
+    for (const [name, history] of Object.entries(accepts))
+      it(`accepts ${name}`, () => assert.deepEqual(checkers[check](history).anomalies, []));
+    for (const [name, history] of Object.entries(rejects))
+      it(`rejects ${name}`, () => assert.notDeepEqual(checkers[check](history).anomalies, []));
+  });
+}
+
+/** An operation that overlaps no other. */
+const at = (time: number): Span => [time, time + 0.5];
+const key = "k";
+const write = (time: number, value: string) => ok(at(time), "write", { key, value }, true);
+const remove = (time: number) => ok(at(time), "delete", { key }, true);
+const cas = (time: number, expected: string | null, took: boolean) =>
+  ok(at(time), "cas", { key, value: `cas ${time}`, expected }, took);
+const read = (time: number, value: string | null) => ok(at(time), "read", { key, consistency: "consistent" }, value);
+const readDefault = (time: number, value: string) => ok(at(time), "read", { key, consistency: "default" }, value);
+const save = (span: Span) => ok(span, "save", 1, null);
+const restore = (span: Span) => ok(span, "restore", 1, null);
+const fault = (span: Span, kind: FaultKind) => ok(span, "fault", { kind, nodes: ["s1"] }, null);
+
+specify("keys are linearizable with consistent reads", {
+  accepts: {
+    "writes, check-and-sets and deletes in order": [
+      write(1, "a"),
+      cas(2, "a", true),
+      cas(3, "a", false),
+      remove(4),
+      read(5, null),
+    ],
+    "an indeterminate write that takes effect late": [info(write(1, "a")), write(2, "b"), read(3, "b"), read(4, "a")],
+    "an indeterminate write that never takes effect": [info(write(1, "a")), read(2, null)],
+    "a stale default read": [write(1, "a"), write(2, "b"), readDefault(3, "a")],
+    "a restore of the saved value": [write(1, "a"), save(at(2)), write(3, "b"), restore(at(4)), read(5, "a")],
+    "a snapshot with a write that was concurrent with it": [save([1, 3]), write(2, "a"), restore(at(4)), read(5, "a")],
+    "an indeterminate restore without effect": [save(at(1)), write(2, "a"), info(restore(at(3))), read(4, "a")],
+  },
+  rejects: {
+    "a stale read": [write(1, "a"), write(2, "b"), read(3, "a")],
+    "a lost write": [write(1, "a"), read(2, null)],
+    "a deleted value that returns": [write(1, "a"), remove(2), read(3, "a")],
+    "the value of a failed write": [fail(write(1, "a")), read(2, "a")],
+    "a write that takes effect twice": [info(write(1, "a")), read(2, "a"), write(3, "b"), read(4, "a")],
+    "two check-and-sets of one value": [write(1, "a"), cas(2, "a", true), cas(3, "a", true)],
+    "a check-and-set that is refused without reason": [write(1, "a"), cas(2, "a", false)],
+    "a restore without effect": [save(at(1)), write(2, "a"), restore(at(3)), read(4, "a")],
+    "a snapshot that lacks an earlier write": [write(1, "a"), write(2, "b"), save(at(3)), restore(at(4)), read(5, "a")],
+    "a restore that undoes a later write": [save(at(1)), restore(at(2)), write(3, "a"), read(4, null)],
+    "a restore that takes effect twice": [
+      save(at(1)),
+      restore([2, 9]),
+      write(3, "a"),
+      read(4, null),
+      write(5, "b"),
+      read(6, null),
+    ],
+  },
+});
+
+specify("keys are linearizable with default reads, too", {
+  accepts: { "a current default read": [write(1, "a"), write(2, "b"), readDefault(3, "b")] },
+  rejects: { "a stale default read": [write(1, "a"), write(2, "b"), readDefault(3, "a")] },
+});
+
+const acquire = (time: number, session: string, took = true) => ok(at(time), "acquire", { key, session }, took);
+const release = (time: number, session: string, took = true) => ok(at(time), "release", { key, session }, took);
+const destroy = (time: number, session: string) => ok(at(time), "destroy-session", { key, session }, true);
+const readLock = (time: number, holder: string | null, lockIndex: number) =>
+  ok(at(time), "read-lock", { key }, { holder, lockIndex });
+
+specify("a lock has one holder at a time, and its LockIndex counts them", {
+  accepts: {
+    "a holder after a release": [acquire(1, "a"), acquire(2, "b", false), release(3, "a"), acquire(4, "b"), readLock(5, "b", 2)],
+    "a holder after a destroyed session": [acquire(1, "a"), destroy(2, "a"), acquire(3, "b"), release(4, "a", false)],
+    "a holder after an indeterminate release": [acquire(1, "a"), info(release(2, "a")), acquire(3, "b")],
+    "a holder that a restore brings back": [acquire(1, "a"), save(at(2)), release(3, "a"), restore(at(4)), readLock(5, "a", 1)],
+  },
+  rejects: {
+    "two holders": [acquire(1, "a"), acquire(2, "b")],
+    "a holder after a failed release": [acquire(1, "a"), fail(release(2, "a")), acquire(3, "b")],
+    "a LockIndex that does not grow": [acquire(1, "a"), release(2, "a"), acquire(3, "b"), readLock(4, "b", 1)],
+    "a lock that is lost without reason": [acquire(1, "a"), readLock(2, null, 1)],
+    "a release by another session": [acquire(1, "a"), release(2, "b")],
+    "a destroyed session that keeps its lock": [acquire(1, "a"), destroy(2, "a"), readLock(3, "a", 1)],
+  },
+});
+
+specify("a lock stays free for the lock-delay of a destroyed session", {
+  accepts: {
+    "a holder after the delay": [acquire(1, "a"), destroy(2, "a"), acquire(500, "b", false), acquire(1002, "b")],
+    "an early holder if the lock may have been released": [
+      acquire(1, "a"),
+      info(release(2, "a")),
+      destroy(3, "a"),
+      acquire(4, "b"),
+    ],
+    "an early holder after a restore": [save(at(0)), acquire(1, "a"), destroy(2, "a"), restore(at(3)), acquire(4, "b")],
+  },
+  rejects: {
+    "a holder within the delay": [acquire(1, "a"), destroy(2, "a"), acquire(900, "b")],
+    "an early holder after a refused release": [acquire(1, "a"), destroy(2, "a"), release(3, "a", false), acquire(4, "b")],
+  },
+});
+
+const id = "web-1";
+const register = (time: number, port: number) => ok(at(time), "register", { id, port }, null);
+const deregister = (time: number) => ok(at(time), "deregister", { id }, null);
+const discover = (time: number, port: number | null) => ok(at(time), "discover", { id }, port);
+const quiet = ok([0, 100_000], "quiet", null, null);
+
+specify("an acknowledged registration is in the next read", {
+  accepts: {
+    "reads that show each change": [quiet, register(1, 80), discover(2, 80), deregister(3), discover(4, null)],
+    "an indeterminate change that takes effect late": [quiet, info(register(1, 80)), register(2, 81), discover(3, 80)],
+    "a missing instance during a fault": [register(1, 80), discover(2, null)],
+    "a missing instance during an election": [fail(quiet), register(1, 80), discover(2, null)],
+  },
+  rejects: {
+    "a missing instance": [quiet, register(1, 80), discover(2, null)],
+    "an earlier registration": [quiet, register(1, 80), register(2, 81), discover(3, 80)],
+    "a deregistered instance": [quiet, register(1, 80), deregister(2), discover(3, 80)],
+    "an indeterminate change of long ago": [quiet, info(register(1, 80)), register(60_000, 81), discover(60_001, 80)],
+  },
+});
+
+const converge = (after: FaultKind, ports: Record<string, number> = {}) => ok(at(9), "converge", { after }, ports);
+
+specify("an agent keeps the registrations that it has acknowledged", {
+  accepts: {
+    "the last registration": [register(1, 80), register(2, 81), converge("kill-all", { [id]: 81 })],
+    "the effect of an indeterminate deregistration": [register(1, 80), info(deregister(2)), converge("kill-all")],
+  },
+  rejects: {
+    "a lost registration": [register(1, 80), converge("kill-all")],
+    "a deregistration that was undone": [register(1, 80), deregister(2), converge("kill-all", { [id]: 80 })],
+  },
+});
+
+specify("the catalog agrees with the agents after a fault", {
+  accepts: { "a catalog that is wrong only after a restore": [converge("kill-all"), fail(converge("restore"))] },
+  rejects: { "a catalog that stays wrong": [fail(converge("kill-all"))] },
+});
+
+specify("the catalog agrees with the agents after a restore", {
+  accepts: { "a catalog that is wrong only after another fault": [fail(converge("kill-all")), converge("restore")] },
+  rejects: { "a catalog that stays wrong": [fail(converge("restore"))] },
+});
+
+const fullDisks = fault([10, 20], "fill-all-disks");
+const resolve = (span: Span, isFound = true) => ok(span, "resolve", null, isFound);
+
+specify("DNS and stale reads go on while disks are full", {
+  accepts: { "a failure during another fault": [fault([0, 5], "kill-all"), fail(resolve(at(1))), fullDisks, resolve(at(11))] },
+  rejects: {
+    "a failed query": [fullDisks, resolve(at(11)), fail(resolve(at(12)))],
+    "a failed stale read": [fullDisks, resolve(at(11)), fail(ok(at(12), "read-stale", null, true))],
+    "an empty answer": [fullDisks, resolve(at(11), false)],
+    "an answer that waits for free space": [fullDisks, resolve([11, 21])],
+  },
+});
+
+const recover = ok(at(1), "recover", { after: "kill-all" }, null);
+
+specify("writes resume through every agent after a fault", {
+  accepts: { "a recovery": [recover] },
+  rejects: { "writes that keep failing": [fail(recover)] },
+});
+
+specify("no process exits by itself", {
+  accepts: { "a kill": [fault([0, 5], "kill-all")] },
+  rejects: { "an exit": [fullDisks, ok(at(11), "exit", { code: 1, signal: null }, null)] },
+});

@@ -1,0 +1,82 @@
+/** The client of one process at one agent. It sends each request once, and records the outcome. */
+import http from "node:http";
+import { setTimeout as sleep } from "node:timers/promises";
+import { messageOf } from "../../core/types/errors.ts";
+import type { Millis } from "../../core/types/ids.ts";
+import { lookUp } from "../support/dns.ts";
+import { notCarriedOut } from "../support/load.ts";
+import type { Node } from "./cluster.ts";
+import { type Completion, type F, type Input, type Invocation, ok, type Recorder, type Value } from "./history.ts";
+
+/** Shorter than a fault, so that a paused agent also gets requests that began late in its pause. */
+const timeoutDefault: Millis = 3000;
+
+const keepAlive = new http.Agent({ keepAlive: true, timeout: timeoutDefault });
+
+export interface Request<Result> {
+  readonly method: "GET" | "PUT" | "DELETE";
+  /** The part after /v1/. */
+  readonly path: string;
+  readonly body?: string | Buffer;
+  readonly timeout?: Millis;
+  /** Gets the body of a successful answer. It is empty if a key was not found. */
+  readonly parse: (body: Buffer) => Result;
+}
+
+export function json<Body>(body: Buffer): Body {
+  return JSON.parse(body.toString());
+}
+
+export function nothing(): null {
+  return null;
+}
+
+export class Client {
+  readonly node: Node;
+  readonly #process: Invocation<F>["process"];
+  readonly #recorder: Recorder;
+
+  constructor(recorder: Recorder, process: Invocation<F>["process"], node: Node) {
+    this.#recorder = recorder;
+    this.#process = process;
+    this.node = node;
+  }
+
+  invoke<Name extends F>(f: Name, input: Input<Name>, request: Request<Value<Name>>): Promise<Completion<Value<Name>>> {
+    return this.#recorder.record({ process: this.#process, node: this.node.name, f, input }, () => send(this.node, request));
+  }
+
+  /** Asks DNS whether `name` has this address. */
+  resolve({ name, address, timeout }: { name: string; address: string; timeout: Millis }): Promise<Completion<boolean>> {
+    return this.#recorder.record({ process: this.#process, node: this.node.name, f: "resolve", input: null }, async () => {
+      const answer = lookUp(this.node.agent, name).catch(messageOf);
+      const addresses = await Promise.race([answer, sleep(timeout, "no answer", { ref: false })]);
+      return typeof addresses === "string" ? { type: "fail", error: addresses } : ok(addresses.includes(address));
+    });
+  }
+}
+
+/** Sends a request without recording it. */
+export async function send<Result>(node: Node, request: Request<Result>): Promise<Completion<Result>> {
+  const answer = await exchange(node, request).catch((error: NodeJS.ErrnoException) => error);
+  const isRead = request.method === "GET";
+  if (answer instanceof Error) return { type: isRead || answer.code === "ECONNREFUSED" ? "fail" : "info", error: answer.message };
+  const { status, body } = answer;
+  if (status === 200 || (isRead && status === 404 && body.length === 0)) return ok(request.parse(body));
+  return { type: isRead || notCarriedOut.test(body.toString()) ? "fail" : "info", error: `${status} ${body}` };
+}
+
+function exchange(node: Node, request: Request<unknown>): Promise<{ status: number | undefined; body: Buffer }> {
+  const { method, path, body, timeout = timeoutDefault } = request;
+  const options = { host: node.machine.address, port: 8500, method, path: `/v1/${path}`, agent: keepAlive };
+  return new Promise((resolve, reject) => {
+    const sent = http.request(options, (answer) => {
+      const chunks: Buffer[] = [];
+      answer.on("data", (chunk) => chunks.push(chunk)).on("error", reject);
+      answer.on("end", () => resolve({ status: answer.statusCode, body: Buffer.concat(chunks) }));
+    });
+    const timer = setTimeout(() => sent.destroy(new Error(`no answer in ${timeout} ms`)), timeout);
+    sent.on("close", () => clearTimeout(timer));
+    sent.on("error", reject).end(body);
+  });
+}

@@ -1,0 +1,27 @@
+/**
+ * The history test with Consul 1.8.7, as a control: it shows that the checks ask for nothing that a
+ * correct cluster cannot do, and where Proconsul promises more.
+ */
+import { it } from "../support/harness.ts";
+import { findPeer } from "../support/peer.ts";
+import { describeHistory } from "./suite.ts";
+
+const consul = findPeer("consul");
+
+/**
+ * Only Consul Enterprise has read replicas. But a new server has no vote until autopilot has found
+ * it stable, so with this setting the fourth server remains a non-voter of Raft.
+ */
+const neverPromote = '-hcl=autopilot { server_stabilization_time = "24h" }';
+
+if ("missing" in consul) it("Consul 1.8.7 under faults", { skip: consul.missing }, () => {});
+else
+  describeHistory(
+    { name: "Consul 1.8.7", path: consul.path, args: { voter: [neverPromote], replica: [neverPromote], client: [] } },
+    {
+      "keys are linearizable with default reads, too": "A deposed leader answers default reads until it notices.",
+      "a lock stays free for the lock-delay of a destroyed session":
+        "The leader checks the delay before it appends to the log, and so misses a destruction that is under way.",
+      "the catalog agrees with the agents after a restore": "Agents notice a restore only at their next periodic sync.",
+    },
+  );

@@ -1,0 +1,129 @@
+/**
+ * The history of a run, in the terms of Jepsen. A process invokes an operation, which completes as
+ *
+ *   ok     it took place, and `value` is its result
+ *   fail   it certainly did not take place
+ *   info   nobody knows: it may have taken place, or may still do so
+ *
+ * One record holds both the invocation and the completion. Times are milliseconds of the test's
+ * monotonic clock.
+ */
+import type { Millis } from "../../core/types/ids.ts";
+
+/** The input and the result of each function. An absent key or service is `null`. */
+interface Functions {
+  // Registers. No value is written twice.
+  read: [{ readonly key: string; readonly consistency: "default" | "consistent" }, string | null];
+  write: [{ readonly key: string; readonly value: string }, boolean];
+  cas: [{ readonly key: string; readonly value: string; readonly expected: string | null }, boolean];
+  delete: [{ readonly key: string }, boolean];
+
+  // Locks. A session is used for one key, and ends only when it is destroyed.
+  "create-session": [null, string];
+  "destroy-session": [{ readonly key: string; readonly session: string }, boolean];
+  acquire: [{ readonly key: string; readonly session: string }, boolean];
+  release: [{ readonly key: string; readonly session: string }, boolean];
+  "read-lock": [{ readonly key: string }, Lock];
+
+  // Services of agents. No port is registered twice.
+  register: [{ readonly id: string; readonly port: number }, null];
+  deregister: [{ readonly id: string }, null];
+  /** The port of this instance in a default read of the catalog. */
+  discover: [{ readonly id: string }, number | null];
+
+  // Reads that need no leader, of a service that never changes. True if the answer has it.
+  resolve: [null, boolean];
+  "read-stale": [null, boolean];
+
+  // The nemesis.
+  /** Lasts from the moment at which the fault is in effect until the nemesis begins to end it. */
+  fault: [{ readonly kind: FaultKind; readonly nodes: readonly string[] }, null];
+  /** A write that is larger than the space that a full disk may have set aside. */
+  "write-large": [null, boolean];
+  /** The input names the snapshot. */
+  save: [number, null];
+  restore: [number, null];
+  /** Waits until a write succeeds through every agent. */
+  recover: [{ readonly after: FaultKind }, null];
+  /** Waits until the catalog agrees with every agent. The result has the ports by service ID. */
+  converge: [{ readonly after: FaultKind }, Readonly<Record<string, number>>];
+  /** A time without a fault. It fails if the servers hold an election all the same. */
+  quiet: [null, null];
+  /** A process has ended without being killed. */
+  exit: [{ readonly code: number | null; readonly signal: string | null }, null];
+}
+
+export interface Lock {
+  readonly holder: string | null;
+  readonly lockIndex: number;
+}
+
+/** The lock-delay of every session. */
+export const lockDelay: Millis = 1000;
+
+export const faultKinds = [
+  "kill-leader",
+  "kill-some",
+  "kill-all",
+  "pause-leader",
+  "pause-some",
+  "pause-repeatedly",
+  "isolate-leader",
+  "partition-halves",
+  "block-to-leader",
+  "block-from-leader",
+  "fill-leader-disk",
+  "fill-all-disks",
+  "restore",
+] as const;
+export type FaultKind = (typeof faultKinds)[number];
+
+export type F = keyof Functions;
+export type Input<Name extends F> = Functions[Name][0];
+export type Value<Name extends F> = Functions[Name][1];
+
+export type Completion<Result> =
+  | { readonly type: "ok"; readonly value: Result }
+  | { readonly type: "fail" | "info"; readonly error: string };
+
+export interface Invocation<Name extends F> {
+  readonly process: number | "nemesis";
+  /** The agent that is asked, if it is a single one. */
+  readonly node?: string;
+  readonly f: Name;
+  readonly input: Input<Name>;
+}
+
+export type Op<Names extends F = F> = {
+  [Name in Names]: Invocation<Name> & { readonly invoke: Millis; readonly complete: Millis } & Completion<Value<Name>>;
+}[Names];
+
+export type History = readonly Op[];
+
+export function ok<Result>(value: Result): Completion<Result> {
+  return { type: "ok", value };
+}
+
+/** The operations of these functions, in the order of their invocation. */
+export function select<Name extends F>(history: History, ...names: readonly Name[]): Op<Name>[] {
+  const selected = history.filter(({ f }) => (names as readonly F[]).includes(f));
+  return selected.sort((left, right) => left.invoke - right.invoke) as Op<Name>[];
+}
+
+export class Recorder {
+  /** In the order of completion. */
+  readonly history: Op[] = [];
+  /** The operations of clients that have completed as ok. */
+  okCount = 0;
+
+  async record<Name extends F>(
+    invocation: Invocation<Name>,
+    perform: () => Promise<Completion<Value<Name>>>,
+  ): Promise<Completion<Value<Name>>> {
+    const invoke = performance.now();
+    const completion = await perform();
+    this.history.push({ invoke, complete: performance.now(), ...invocation, ...completion } as Op);
+    if (completion.type === "ok" && invocation.process !== "nemesis") this.okCount++;
+    return completion;
+  }
+}

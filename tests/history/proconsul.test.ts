@@ -1,0 +1,5 @@
+/** The history test, with the agents on Node, Bun and Deno. Proconsul must pass every check. */
+import { consulPath } from "../support/program.ts";
+import { describeHistory } from "./suite.ts";
+
+describeHistory({ name: "Proconsul", path: consulPath, args: { voter: [], replica: ["-read-replica"], client: [] } });

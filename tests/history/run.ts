@@ -1,0 +1,102 @@
+/** One run: sets a cluster up, lets the workloads and the nemesis act, and returns the history. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Random } from "../../core/ports/random.ts";
+import type { Millis } from "../../core/types/ids.ts";
+import { Client } from "./client.ts";
+import { Cluster, type Node, type Program } from "./cluster.ts";
+import { type FaultKind, type History, Recorder } from "./history.ts";
+import { Nemesis } from "./nemesis.ts";
+import { type Generator, Locks, lookups, Registers, Registrations } from "./workloads.ts";
+
+const backOff: Millis = 250;
+
+export interface RunOptions {
+  readonly program: Program;
+  readonly random: Random;
+  readonly schedule: readonly FaultKind[];
+  /** The run goes on until that many operations were ok. */
+  readonly operationsMin: number;
+  /** Gets the history and the log of each agent, even if the run throws. */
+  readonly folder: string;
+}
+
+export interface Run {
+  readonly history: History;
+  readonly elections: number;
+  /** The servers that have no vote at the end. */
+  readonly nonVoters: readonly string[];
+}
+
+export async function runTest(options: RunOptions): Promise<Run> {
+  const { program, folder } = options;
+  const recorder = new Recorder();
+  const cluster = await Cluster.create(program, recorder);
+  const store = () => {
+    writeFileSync(join(folder, "history.jsonl"), recorder.history.map((op) => `${JSON.stringify(op)}\n`).join(""));
+    for (const { name, log } of cluster.nodes) writeFileSync(join(folder, `${name}.log`), log);
+  };
+  // The runner ends the process if the test takes too long.
+  process.once("exit", store);
+  try {
+    await cluster.setUp();
+    await generate(cluster, recorder, options);
+    return { history: recorder.history, elections: cluster.leadership("acquired"), nonVoters: await cluster.nonVoters() };
+  } finally {
+    await cluster.tearDown();
+    process.off("exit", store);
+    store();
+  }
+}
+
+async function generate(cluster: Cluster, recorder: Recorder, { random, schedule, operationsMin }: RunOptions): Promise<void> {
+  const [registers, locks, registrations] = [new Registers(), new Locks(), new Registrations()];
+  let processes = 0;
+  const clientAt = (node: Node) => new Client(recorder, processes++, node);
+  const fork = () => random.fork(`process ${processes}`);
+  await lookups.setUp(await cluster.leader());
+
+  const generators = cluster.nodes.flatMap((node, at) => {
+    const observer = clientAt(cluster.nodes.at(at - 1) as Node);
+    // With two processes of a kind, a request also arrives while the agent is busy with another.
+    const twice = ["a", "b"].flatMap((letter) => [
+      registers.reader(clientAt(node), fork(), "default"),
+      registers.reader(clientAt(node), fork(), "consistent"),
+      registers.writer(clientAt(node), fork()),
+      registrations.registrar(clientAt(node), fork(), { name: `${node.name}-${letter}`, observer }),
+    ]);
+    return [
+      ...twice,
+      locks.contender(clientAt(node), fork()),
+      lookups.resolver(clientAt(node)),
+      lookups.staleReader(clientAt(node)),
+    ];
+  });
+  const over = new AbortController();
+  const running = Promise.all(generators.map((generator) => repeat(generator, over.signal)));
+  try {
+    const nemesis = new Nemesis({ cluster, recorder, registrations, random: random.fork("nemesis") });
+    for (const [at, kind] of schedule.entries()) {
+      await lookups.ready(cluster.nodes);
+      console.log(`${kind} after ${recorder.okCount} operations`);
+      if (!(await nemesis.cause(kind))) return;
+      // A slow machine gets more time between the faults, and the same schedule.
+      await nemesis.keepQuiet(() => recorder.okCount >= (operationsMin * (at + 1)) / schedule.length);
+    }
+  } finally {
+    over.abort();
+    registrations.isSuspended = false;
+    await running;
+  }
+  const client = clientAt(await cluster.leader());
+  await registers.finalReads(client);
+  await locks.finalReads(client);
+}
+
+async function repeat({ interval, step }: Generator, over: AbortSignal): Promise<void> {
+  while (!over.aborted) {
+    const [{ type }] = await Promise.all([step(), sleep(interval)]);
+    if (type !== "ok") await sleep(backOff);
+  }
+}
