@@ -348,10 +348,8 @@ export class GossipDriver {
     try {
       const reply = await this.#exchange(request.to, request.ping, request.timeout);
       return reply?.kind === "ack" && reply.sequence === request.ping.sequence ? "reached" : "failed";
-    } catch (error) {
-      // The code "connection-refused" also stands for a missing route, which says nothing about the
-      // member's process.
-      return messageOf(error).endsWith("connect: connection refused") ? "refused" : "failed";
+    } catch {
+      return "failed";
     }
   }
 

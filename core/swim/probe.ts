@@ -4,10 +4,6 @@
  *   ping ──timeout──► indirect pings through k others, and a ping over a stream ──interval──► suspect
  *     └────────────────── ack at any time: alive ──────────────────┘
  *
- * A silent member may only be slow, so it gets the whole time to refute. A member whose process has
- * ended gets half of it: it is probed again and again, and is dead if each probe shows the end (see
- * `showsEnd`). Any other result leaves the decision to the suspicion.
- *
  * This file also pings on behalf of other members (relays). There is one probe of this member's own
  * at a time, and a bounded number of relays.
  */
@@ -19,8 +15,7 @@ import type { SwimDelegate } from "./delegate.ts";
 import type { SuspicionCause, IndirectProbeResult } from "./evidence.ts";
 import { formatIp } from "../go/ip.ts";
 import { addressOf, isGone, type MemberState, type MemberTable, protocolMax } from "./members.ts";
-import type { Ack, Dead, IndirectPing, Nack, Origin, Ping, Suspect, SwimMessage } from "./messages.ts";
-import { suspicionMin } from "./suspicion.ts";
+import type { Ack, IndirectPing, Nack, Origin, Ping, Suspect, SwimMessage } from "./messages.ts";
 import { postponementsMax } from "./stall.ts";
 
 /**
@@ -44,8 +39,7 @@ export interface StreamPing {
   readonly timeout: Millis;
 }
 
-/** "refused": the member's machine answered that nothing listens on the port. */
-export type StreamOutcome = "reached" | "refused" | "failed";
+export type StreamOutcome = "reached" | "failed";
 
 export interface ProbeOptions {
   readonly config: SwimConfig;
@@ -55,7 +49,6 @@ export interface ProbeOptions {
   readonly send: (to: Address, messages: readonly SwimMessage[], options?: { readonly checksum: boolean }) => void;
   readonly askStream: (ping: StreamPing) => void;
   readonly suspect: (now: Millis, suspect: Suspect, grounds: SuspicionCause) => void;
-  readonly dead: (now: Millis, dead: Dead) => void;
 }
 
 /** A member that was asked to ping the target. */
@@ -78,10 +71,6 @@ interface Running {
   nacksExpected: number;
   nacks: number;
   stream: "unasked" | "silence" | StreamOutcome;
-  /** True when something other than gossip has suggested that the target is gone. */
-  isDoubted: boolean;
-  /** In a repeated probe: when the first of the probes began, which have all shown the end. */
-  readonly endedSince: Millis | undefined;
   /**
    * How often this process has been paused since the ping. After a pause, the time that the answer
    * took says nothing about the network.
@@ -147,7 +136,6 @@ export class Probe {
     const member = this.#options.table.get(name);
     if (member === undefined || !this.#mayBeProbed(member)) return;
     if (this.#running?.target.name === name) {
-      this.#running.isDoubted = true;
       if (this.#running.timeoutAt !== Number.POSITIVE_INFINITY) this.#running.timeoutAt = now;
       return;
     }
@@ -193,13 +181,12 @@ export class Probe {
     this.#succeed(now, running);
   }
 
-  nacked(now: Millis, nack: Nack, from: Address): void {
+  nacked(nack: Nack, from: Address): void {
     const running = this.#running;
     if (running?.ping.sequence !== nack.sequence) return;
     running.nacks++;
     const helper = running.helpers.find(({ to, nacked }) => !nacked && to.host === from.host && to.port === from.port);
     if (helper !== undefined) helper.nacked = true;
-    if (running.endedSince !== undefined && showsEnd(running)) this.#fail(now, running);
   }
 
   streamAnswered(sequence: number, outcome: StreamOutcome): void {
@@ -227,10 +214,10 @@ export class Probe {
       awareness.apply(-1);
       return;
     }
-    this.#ping(now, { target, isDoubted: doubted !== undefined, endedSince: undefined });
+    this.#ping(now, { target, isDoubted: doubted !== undefined });
   }
 
-  #ping(now: Millis, { target, isDoubted, endedSince }: Pick<Running, "target" | "isDoubted" | "endedSince">): void {
+  #ping(now: Millis, { target, isDoubted }: { readonly target: MemberState; readonly isDoubted: boolean }): void {
     const { config, awareness, delegate, send } = this.#options;
     if (awareness.score > 0) delegate.measured?.("degradedProbe", 1);
     const ping: Ping = { kind: "ping", sequence: this.#nextSequence(), node: target.name, origin: this.#origin };
@@ -245,8 +232,6 @@ export class Probe {
       nacksExpected: 0,
       nacks: 0,
       stream: "unasked",
-      isDoubted,
-      endedSince,
       stalls: 0,
     };
     if (target.condition !== "suspect" || config.buddy === false) {
@@ -333,45 +318,23 @@ export class Probe {
     // lie with this member.
     awareness.apply(running.nacksExpected > 0 ? Math.max(0, running.nacksExpected - running.nacks) : 1);
     if (target === undefined || isGone(target) || target.incarnation !== running.target.incarnation) return;
-    if (running.endedSince === undefined) delegate.log("info", `memberlist: Suspect ${target.name} has failed, no acks received`);
+    delegate.log("info", `memberlist: Suspect ${target.name} has failed, no acks received`);
     const grounds: SuspicionCause = {
       kind: "probe",
       sentAt: running.sentAt,
       directTimeout: config.probeTimeout,
       timeout: now - running.sentAt,
       helpers: running.helpers.map(answerOf),
-      stream: running.stream === "refused" ? "failed" : running.stream,
+      stream: running.stream,
       health,
     };
     suspect(now, { kind: "suspect", node: target.name, incarnation: target.incarnation, from: config.name }, grounds);
-    if (health === 0 && showsEnd(running)) this.#repeatOrDeclare(now, running);
-  }
-
-  #repeatOrDeclare(now: Millis, { target, sentAt, endedSince }: Running): void {
-    const { config, table, delegate, dead } = this.#options;
-    const silenceMin = config.probeInterval + suspicionMin(config, table.size);
-    if (endedSince === undefined || now - endedSince < silenceMin / 2) {
-      this.#ping(now, { target: { ...target, condition: "suspect" }, isDoubted: true, endedSince: endedSince ?? sentAt });
-      return;
-    }
-    delegate.log("info", `memberlist: Marking ${target.name} as failed, it refuses connections and answers no member`);
-    dead(now, { kind: "dead", node: target.name, incarnation: target.incarnation, from: config.name });
   }
 
   #nextSequence(): number {
     this.#sequence = (this.#sequence + 1) >>> 0;
     return this.#sequence;
   }
-}
-
-/**
- * Whether an unanswered probe shows that the target's process has ended. The kernel accepts
- * connections for a slow or paused process, and refuses them for an ended one. A firewall may
- * refuse them, too. So another connection must have worked until now (the doubt), and every helper
- * must have tried without success.
- */
-function showsEnd({ isDoubted, stream, helpers, stalls }: Running): boolean {
-  return isDoubted && stream === "refused" && stalls === 0 && helpers.length > 0 && helpers.every(({ nacked }) => nacked);
 }
 
 function answerOf({ name, nackExpected, nacked }: Helper): IndirectProbeResult {

@@ -171,7 +171,6 @@ export class SwimMachine implements GossipMachine {
         this.#post(to, messages.map(encodeMessage), options?.checksum ?? this.#isNamedLike(to), true),
       askStream: (ping) => this.#ask(ping),
       suspect: (now, suspect, grounds) => this.#membership.suspect(now, suspect, grounds),
-      dead: (now, dead) => this.#membership.dead(now, dead),
     });
   }
 
@@ -375,7 +374,7 @@ export class SwimMachine implements GossipMachine {
         this.#probe.acknowledged(now, message, receivedAt);
         return;
       case "nack":
-        this.#probe.nacked(now, message, from);
+        this.#probe.nacked(message, from);
         return;
       case "alive":
         this.#membership.alive(now, message);

@@ -33,11 +33,6 @@ export class GossipNetwork {
   cut: (from: number, to: number) => boolean = () => false;
   /** If false, connections fail and only datagrams pass, as behind some firewalls. */
   streams = true;
-  /**
-   * If true, the first member's connections to the second are refused: by a firewall, or by a
-   * machine whose process has ended. Otherwise a crashed member is silent, like one without power.
-   */
-  refuses: (from: number, to: number) => boolean = () => false;
   /** Milliseconds in one direction, in addition to the random delay. */
   latency: (from: number, to: number) => Millis = () => 0;
   readonly #random: Random;

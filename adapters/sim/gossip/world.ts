@@ -332,11 +332,6 @@ export class GossipWorld {
     }
     const { ping, timeout } = request;
     const answer = (outcome: StreamOutcome): void => this.feed(host, { kind: "streamProbe", sequence: ping.sequence, outcome });
-    const to = this.#byIp.get(request.to.host)?.number;
-    if (to !== undefined && this.network.refuses(host.number, to)) {
-      this.at(2 * this.network.delay(host.number, to), () => this.#whenRunning(host, () => answer("refused")));
-      return;
-    }
     this.#converse<boolean>(
       host,
       request.to.host,
@@ -387,7 +382,6 @@ export class GossipWorld {
     const targetLife = target.life;
     const open = (): boolean =>
       this.network.streams &&
-      !this.network.refuses(host.number, target.number) &&
       target.up &&
       host.up &&
       host.life === life &&

@@ -11,7 +11,7 @@
  *   dead NAME [inc=1] from=NAME
  *   ping NAME seq=N [from=ip] [origin=ip]      NAME "-" names nobody
  *   indirect NAME target=ip seq=N [nack] [from=ip]
- *   ack SEQ [from=NAME] | nack SEQ | streamed SEQ reached|refused|failed
+ *   ack SEQ [from=NAME] | nack SEQ | streamed SEQ reached|failed
  *   merge NAME/STATE/INC…                      the other side of a push-pull exchange
  *   update meta=…                              the layer above has new meta
  *   user TEXT                                  a user message arrives
@@ -92,7 +92,7 @@ export class SwimScript {
         this.#step({
           kind: "streamProbe",
           sequence: Number(name),
-          outcome: detail === "reached" || detail === "refused" ? detail : "failed",
+          outcome: detail === "reached" ? detail : "failed",
         });
         return;
       case "merge":
