@@ -162,6 +162,7 @@ export class RaftDriver {
   /** The machine asked for a snapshot that could not be started yet. */
   #snapshotDue = false;
   #snapshotAgain: Timer | undefined;
+  #isRenewingLease = false;
   readonly #step = (input: RaftInput): void => this.#machine.step(this.#clock.monotonic(), input);
 
   constructor(options: RaftDriverOptions) {
@@ -314,7 +315,20 @@ export class RaftDriver {
     // The only voter needs no lease, so no clock is read.
     if (this.#machine.isSoleVoter) return this.#machine.leaseValid(0, 0);
     const now = this.#clock.monotonic();
-    return this.#machine.leaseValid(now, this.#clock.wall());
+    const wall = this.#clock.wall();
+    if (!this.#machine.leaseValid(now, wall)) return false;
+    const margin = (this.#machine.timing.readLease ?? 0) / 2;
+    if (!this.#isRenewingLease && !this.#machine.leaseValid(now + margin, wall + margin)) this.#renewLease();
+    return true;
+  }
+
+  /** Sends a heartbeat round before the lease ends, so that a stream of reads never has to wait. */
+  #renewLease(): void {
+    const done = (): void => {
+      this.#isRenewingLease = false;
+    };
+    this.#isRenewingLease = true;
+    this.readIndex().then(done, done);
   }
 
   isLeader(): boolean {

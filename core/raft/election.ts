@@ -13,6 +13,7 @@
  */
 import type { PreVote, PreVoteReply, Vote, VoteReply } from "./messages.ts";
 import { reachedByQuorum } from "./quorum.ts";
+import { readLeaseOf } from "./reads.ts";
 import { beginLeadership } from "./replication.ts";
 import type { RaftState } from "./state.ts";
 
@@ -141,21 +142,22 @@ export function onTimeoutNow(raft: RaftState): void {
 }
 
 /**
- * The leader's process has ended, so it can have no lease. All its followers learn this at the same
- * moment, and they campaign in turns, ordered by ID. Two that campaigned together would split the
- * vote, which costs an election timeout.
+ * The leader's process seems to have ended. All its followers learn this at the same moment, and
+ * they campaign in turns, ordered by ID. Two that campaigned together would split the vote, which
+ * costs an election timeout.
  *
- * A firewall that refuses connections in the leader's name looks the same to the followers. Default
- * reads at the old leader may then be as stale as its lease is long. Consistent reads ask a
- * majority and are never stale.
+ * A firewall that refuses connections in the leader's name looks the same. So the followers neither
+ * campaign nor vote while the leader may still answer reads under its lease.
  */
 export function leaderGone(raft: RaftState): void {
   const { leader } = raft;
   raft.becomeFollower(raft.term, undefined);
-  raft.leaderContact = Number.NEGATIVE_INFINITY;
+  const leaseEnd = raft.leaderContact + readLeaseOf(raft);
+  // Makes `hearsLeader` false from the end of the lease on.
+  raft.leaderContact = leaseEnd - raft.timing.heartbeat;
   if (!raft.isVoter) return;
   const turn = raft.membership.voters.filter((id) => id !== leader && id < raft.id).length;
-  raft.electionDeadline = raft.now + ((turn + firstTurn) * raft.timing.heartbeat) / turnsPerTimeout;
+  raft.electionDeadline = Math.max(raft.now, leaseEnd) + ((turn + firstTurn) * raft.timing.heartbeat) / turnsPerTimeout;
 }
 
 /**

@@ -327,6 +327,11 @@ export interface RaftTiming {
   readonly election: Millis;
   /** A leader steps down after this long without a majority. At most `heartbeat`. */
   readonly lease: Millis;
+  /**
+   * How long an answered heartbeat lets a leader answer default reads by itself. Followers wait
+   * this out before they replace a leader that seems to have ended. By default it is `lease`.
+   */
+  readonly readLease?: Millis;
 }
 
 /** Bounds for everything that can grow. */
@@ -412,7 +417,7 @@ export const defaultLimits: RaftLimits = {
 /** The timeouts of Consul 1.8 for a `raft_multiplier` from 1 to 10, or those of dev mode. */
 export function raftTiming(multiplier: number, devMode: boolean): RaftTiming {
   if (devMode) return { heartbeat: 35, election: 52, lease: 20 };
-  return { heartbeat: 1000 * multiplier, election: 1000 * multiplier, lease: 500 * multiplier };
+  return { heartbeat: 1000 * multiplier, election: 1000 * multiplier, lease: 500 * multiplier, readLease: 100 };
 }
 
 /** The part of a stored snapshot's metadata that the protocol uses. */

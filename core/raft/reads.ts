@@ -7,9 +7,10 @@
  * round share the next one. This is group commit for reads.
  *
  * Lease: if a majority answered a round that was sent at time t, nobody else leads before t +
- * lease, because each of these servers refuses votes during a whole heartbeat timeout after it has
- * received the round. The leader uses only nine tenths of the lease, since clocks may run at
- * different speeds.
+ * lease, because each of these servers refuses votes for at least that long after it has received
+ * the round, even if the leader seems to have ended. The lease is short, so that this delays a
+ * failover little, and reads renew it. The leader uses only nine tenths of the lease, since clocks
+ * may run at different speeds.
  *
  * Suspended machines: when a laptop is closed or a virtual machine is moved, its monotonic clock
  * stops, and others may elect a new leader meanwhile. The wall clock is set again when the machine
@@ -103,6 +104,10 @@ export function flushReads(raft: RaftState): void {
   if (leadership !== undefined && first !== undefined && first.round > leadership.round) sendHeartbeats(raft);
 }
 
+export function readLeaseOf({ timing }: RaftState): Millis {
+  return timing.readLease ?? timing.lease;
+}
+
 /** True while the lease holds. `wall` is the wall-clock time, read after `now`. */
 export function leaseValid(raft: RaftState, now: Millis, wall: EpochMillis): boolean {
   const { leadership } = raft;
@@ -152,7 +157,7 @@ function advanceRound(raft: RaftState, leadership: Leadership): void {
   const oldest = leadership.round - leadership.roundTimes.length + 1;
   const sentAt = leadership.roundTimes[acknowledged - oldest];
   if (sentAt !== undefined && !leadership.handedOver) {
-    leadership.leaseUntil = sentAt + raft.timing.lease * leaseShare;
+    leadership.leaseUntil = sentAt + readLeaseOf(raft) * leaseShare;
     leadership.leaseLead = leadership.roundLeads[acknowledged - oldest] ?? Number.NEGATIVE_INFINITY;
   }
   releaseReads(raft, leadership, acknowledged);
