@@ -52,7 +52,7 @@ const autopilotSettings: AgentConfig["autopilot"] = {
   disableUpgradeMigration: false,
   upgradeVersionTag: "",
 };
-const idle = { start() {}, look() {}, stop() {} };
+const idle = { start() {}, look() {}, stop() {}, onLeaving() {} };
 /** The leader routines without gossip: the simulator itself changes the members of the group. */
 const withoutGossip = {
   members: { members: () => [], announceLeader() {}, announceRestore() {} },

@@ -44,6 +44,8 @@ export interface AutopilotState {
   readonly healthySince: ReadonlyMap<NodeId, Millis>;
   /** Servers that must not be added or demoted now. */
   readonly skipped?: ReadonlySet<NodeId>;
+  /** Servers that are leaving and still answer. They can confirm the removal of each other. */
+  readonly leaving?: ReadonlySet<NodeId>;
 }
 
 export interface AutopilotAction {
@@ -91,12 +93,15 @@ export function nextChange(view: AutopilotState): AutopilotAction | undefined {
  * cluster without a majority cannot even take a server back.
  */
 export function leavesQuorum(
-  view: Pick<AutopilotState, "servers" | "members" | "datacenter" | "self">,
+  view: Pick<AutopilotState, "servers" | "members" | "datacenter" | "self" | "leaving">,
   gone: readonly NodeId[],
 ): boolean {
   const alive = new Set(serversAmong(view.members, view.datacenter).flatMap(({ alive, id }) => (alive ? [id] : [])));
   const voters = view.servers.filter((server) => server.voter && !gone.includes(server.id));
-  return voters.filter(({ id }) => id === view.self || alive.has(id)).length >= majority(voters.length) && voters.length > 0;
+  return (
+    voters.filter(({ id }) => id === view.self || alive.has(id) || view.leaving?.has(id)).length >= majority(voters.length) &&
+    voters.length > 0
+  );
 }
 
 /**
@@ -173,7 +178,7 @@ export interface AutopilotOptions {
   readonly raft: Pick<LeaderRaft, "servers" | "lastIndex" | "progressOf" | "change">;
   readonly members: Pick<Members, "forceLeave">;
   readonly identities: { servers(): readonly Member[] };
-  readonly peers: Pick<Peers, "isConnected">;
+  readonly peers: Pick<Peers, "isConnected" | "reportOf">;
   /** Sends the request `belonging`, which core/agent/server/peer-requests.ts describes. */
   readonly requests: {
     ask(
@@ -194,6 +199,7 @@ export class Autopilot {
   /** Pending questions to new servers about their cluster, until a round has used the answer. */
   readonly #asked = new Map<NodeId, Promise<readonly NodeId[] | undefined>>();
   #leading = false;
+  #isLeaving = false;
   #looking: Promise<void> | undefined;
   #timer: Timer | undefined;
   #cleanupAt: Millis = 0;
@@ -219,6 +225,14 @@ export class Autopilot {
   stop(): void {
     this.#leading = false;
     this.#timer?.cancel();
+  }
+
+  /**
+   * Ends all automatic changes. If all servers leave together, the last leader would otherwise
+   * remove the others, and only its own disk could start the cluster again.
+   */
+  onLeaving(): void {
+    this.#isLeaving = true;
   }
 
   /** Decides what to do next. Call it when members have changed. */
@@ -295,8 +309,14 @@ export class Autopilot {
     for (const [id, until] of this.#removed) if (until <= clock.monotonic()) this.#removed.delete(id);
     const skipped = new Set(this.#removed.keys());
     for (;;) {
-      if (!this.#leading) return;
-      const step = nextChange({ ...this.#view(), now: clock.monotonic(), healthySince: this.#healthySince, skipped });
+      if (!this.#leading || this.#isLeaving) return;
+      const step = nextChange({
+        ...this.#view(),
+        now: clock.monotonic(),
+        healthySince: this.#healthySince,
+        skipped,
+        leaving: this.#leavingServers(),
+      });
       if (step === undefined) break;
       if (step.why === "joined" && step.change.kind === "add" && !(await this.#isOurs(step.change.server))) {
         skipped.add(step.change.server.id);
@@ -330,6 +350,12 @@ export class Autopilot {
     const { id, address } = change.server;
     const moves = raft.servers().some((server) => server.id === id && server.voter && server.address !== address);
     return moves && raft.servers().some((server) => server.id !== id && server.voter) ? id : undefined;
+  }
+
+  #leavingServers(): ReadonlySet<NodeId> {
+    const { raft, peers } = this.#options;
+    const isLeaving = (id: NodeId): boolean => peers.reportOf(id)?.isLeaving === true && !isOutOfReach(this.#options, id);
+    return new Set(raft.servers().flatMap(({ id }) => (isLeaving(id) ? [id] : [])));
   }
 
   async #isOurs({ id, address }: RaftServer): Promise<boolean> {

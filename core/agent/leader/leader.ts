@@ -61,7 +61,7 @@ export interface LeaderOptions {
   /** Those of the plugins, which are set up after this object is made. */
   readonly routines: () => readonly LeaderRoutine[];
   readonly sessions: Sessions;
-  readonly autopilot: Pick<Autopilot, "start" | "look" | "stop">;
+  readonly autopilot: Pick<Autopilot, "start" | "look" | "stop" | "onLeaving">;
   readonly health: Pick<HealthWatch, "start" | "stop">;
   readonly initialRestore: ReconciliationOptions["initialRestore"] & { readonly mayBeNeeded: boolean; run(): Promise<void> };
 }
@@ -206,6 +206,11 @@ export class Leader {
         resolve();
       };
     });
+  }
+
+  /** Called when this server begins to leave its cluster. */
+  onLeaving(): void {
+    this.#options.autopilot.onLeaving();
   }
 
   /** Ends the routines, because this server is no longer the leader or stops. */

@@ -199,6 +199,7 @@ export class Server implements Role {
     // The leader believes gossip about a leave only if this server says the same.
     this.#isLeaving = true;
     peers.announce();
+    this.#components.leader.onLeaving();
     await raft.handOver();
     await members.leave();
   }
@@ -306,6 +307,8 @@ export class Server implements Role {
       leader.resign();
       return;
     }
+    // Servers that leave together may choose each other before they know of that.
+    if (this.#isLeaving) void this.#components.raft.handOver();
     this.#established = leader.establish(() => {
       this.#components.store.onLeader();
       archives.onLeading();

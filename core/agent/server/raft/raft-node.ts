@@ -295,6 +295,7 @@ export class RaftNode {
     const refuse = (why: string): AgentError => rejected(`Cannot transfer the leadership: ${why}`);
     if (to === this.#options.nodeId) throw refuse("that server leads already");
     if (to !== undefined && this.#isReadReplica(to)) throw refuse("that server is a read replica");
+    if (to !== undefined && this.#isUnfitToLead(to)) throw refuse("that server is leaving");
     if (others.length === 0) throw refuse("no other server has a vote");
     if (to !== undefined && !others.some(({ id }) => id === to)) throw refuse(`no server with the ID "${to}" has a vote`);
     if (!(await this.#letLead(to)))
@@ -303,15 +304,19 @@ export class RaftNode {
 
   /** The servers that may take over. A read replica may still be a voter, until it is demoted. */
   #successors(): readonly RaftServer[] {
-    return this.servers().filter(({ id, voter }) => voter && id !== this.#options.nodeId && !this.#isReadReplica(id));
+    return this.servers().filter(({ id, voter }) => voter && id !== this.#options.nodeId && !this.#isUnfitToLead(id));
   }
 
-  /** Undefined leaves the choice to Raft, which is right unless it could choose a read replica. */
+  /** Undefined leaves the choice to Raft, which is right unless it could choose an unfit server. */
   #chosenSuccessor(): NodeId | undefined {
-    if (!this.servers().some(({ id, voter }) => voter && this.#isReadReplica(id))) return undefined;
+    if (!this.servers().some(({ id, voter }) => voter && this.#isUnfitToLead(id))) return undefined;
     const lastContact = ({ id }: RaftServer): Millis => this.progressOf(id)?.lastContact ?? 0;
     // Raft ignores a transfer to the leader itself.
     return this.#successors().toSorted((left, right) => lastContact(right) - lastContact(left))[0]?.id ?? this.#options.nodeId;
+  }
+
+  #isUnfitToLead(id: NodeId): boolean {
+    return this.#isReadReplica(id) || this.#options.peers.reportOf(id)?.isLeaving === true;
   }
 
   #isReadReplica(id: NodeId): boolean {
