@@ -20,7 +20,7 @@ const rows = [
   { files: /^console\/(?:keys|night|traps|limits)$/, once: "long" },
   // It installs VitePress, and builds the whole site.
   { files: /^console\/docs-site$/, once: "long" },
-  { files: /^clusters\/(?:tutorials|large-writes)$/, once: "long" },
+  { files: /^clusters\/(?:tutorials|large-writes|identity)$/, once: "long" },
   // It builds everything, and each part has a test in --all.
   { files: /^targets\/release$/, once: "long" },
 
