@@ -19,7 +19,8 @@ else
   describeHistory(
     { name: "Consul 1.8.7", path: consul.path, args: { voter: [neverPromote], replica: [neverPromote], client: [] } },
     {
-      "keys are linearizable with default reads, too": "A deposed leader answers default reads until it notices.",
+      "keys are linearizable with default reads, too":
+        "A leader answers default reads before it has applied its log, and until it notices that it is deposed.",
       "a lock stays free for the lock-delay of a destroyed session":
         "The leader checks the delay before it appends to the log, and so misses a destruction that is under way.",
       "the catalog agrees with the agents after a restore": "Agents notice a restore only at their next periodic sync.",
