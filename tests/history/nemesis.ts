@@ -23,8 +23,8 @@ const quietPeriodsMax = 40;
 const recoveryMax: Millis = 90_000;
 /** An agent that has started without a leader repeats its first sync after 15 to 30 seconds. */
 const convergenceMax: Millis = 90_000;
-/** Less than the minute between periodic syncs, which would otherwise do the work. */
-const convergenceAfterRestoreMax: Millis = 30_000;
+/** Allows for one failed sync, but is less than the minute between periodic syncs. */
+const convergenceAfterRestoreMax: Millis = 45_000;
 const snapshotTimeout: Millis = 30_000;
 const largeValue = "x".repeat(500_000);
 const largeWritesMax = 40;
