@@ -197,6 +197,35 @@ describe("DNS at a client agent without servers", () => {
     },
   );
 
+  scenario("answers for the nodes of a live view when the servers have just fallen silent", {}, async (cluster) => {
+    await cluster.ask("web.service", "SRV");
+    cluster.serverHost.pause();
+    const { text, took } = await cluster.exchange("n1.node");
+    assert.deepEqual([text, took < 1800], ["10.9.0.1 stale", true]);
+  });
+
+  const withLists = { client: { use_streaming_backend: false } };
+  scenario("gives fresh answers after a slow query that outlasted all its state", withLists, async (cluster) => {
+    await cluster.ask("unknown.service");
+    // After a minute, the agent forgets a token for which it holds nothing.
+    await sleep(cluster.world, minute - 500);
+    cluster.serverHost.pause();
+    const slow = cluster.ask("n1.node");
+    await sleep(cluster.world, 2500);
+    cluster.serverHost.resume();
+    await slow;
+    assert.deepEqual([await cluster.ask("web.service"), await cluster.ask("web.service")], [fresh, fresh]);
+  });
+
+  scenario("does not bring back the last instance with a tag from an older list", withLists, async (cluster) => {
+    await cluster.ask("web.service");
+    await cluster.write({ kind: "deregister", node: "n1", serviceId: "", checkId: "", now: 0 });
+    assert.equal(await cluster.ask("one.web.service"), "NXDOMAIN");
+    await cluster.killServer();
+    assert.equal(await cluster.ask("one.web.service"), "NXDOMAIN stale-nxdomain");
+    assert.equal(await cluster.ask("two.web.service"), "10.9.0.2 stale");
+  });
+
   scenario("keeps its views during a flood of unknown names", {}, async (cluster) => {
     await cluster.ask("web.service");
     await cluster.killServer();
@@ -311,6 +340,15 @@ describe("a stale DNS answer under ACLs", () => {
         await cluster.killServer();
         assert.equal(await cluster.ask("web.service"), "SERVFAIL");
       });
+
+  scenario("is not given after a server has hidden the service from a query with a tag", { token: {} }, async (cluster) => {
+    await cluster.ask("one.web.service");
+    await sleep(cluster.world, 10 * minute + 5000);
+    await cluster.allow("db");
+    assert.equal(await cluster.ask("one.web.service"), "NXDOMAIN");
+    await cluster.killServer();
+    assert.deepEqual([await cluster.ask("one.web.service"), await cluster.ask("web.service")], ["SERVFAIL", "SERVFAIL"]);
+  });
 
   scenario("is not given after a server has denied the token for another name", { token: {} }, async (cluster) => {
     await cluster.ask("web.service");

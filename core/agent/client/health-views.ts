@@ -164,7 +164,7 @@ export class HealthViews {
       ...options,
       memory: this.#memory,
       bytesMax: (options.limits ?? limitsDefault).bytesMax,
-      hasLiveViews: (token) => [...this.#entries.values()].some((entry) => entry.token === token),
+      liveViewsOf: (token) => [...this.#entries.values()].flatMap((entry) => (entry.token === token ? [entry.view] : [])),
       onOutage: () => {
         for (const entry of this.#entries.values()) this.#end(entry, "cancelled");
       },
@@ -399,6 +399,7 @@ export class HealthViews {
         this.#options.calls.avoid(entry.server);
       }
       if (events === "permissions-changed") this.revoke(entry.token);
+      if (events === "hidden") this.stale.supersede(entry.token, queryOf(entry.subject));
       this.#end(entry, events);
       return false;
     }

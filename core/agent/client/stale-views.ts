@@ -46,7 +46,7 @@ export interface StaleViewsOptions {
   /** Stale and live views share `bytesMax`. */
   readonly memory: ViewMemory;
   readonly bytesMax: number;
-  readonly hasLiveViews: (token: string) => boolean;
+  readonly liveViewsOf: (token: string) => readonly MaterializedView[];
   /** Called when a probe has found no server. */
   readonly onOutage: () => void;
 }
@@ -119,8 +119,9 @@ export class StaleViews {
     this.#track(request.options.token ?? "");
     return new Promise((resolve, reject) => {
       const answersStale = (): boolean => {
-        if (this.#servers === "answering") this.#servers = "late";
         this.suspect();
+        // Only a probe ends this state, and none starts if the last token is gone meanwhile.
+        if (this.#isProbing && this.#servers === "answering") this.#servers = "late";
         const stale = this.#answer(request);
         stale?.then(resolve, reject);
         return stale !== undefined;
@@ -163,9 +164,26 @@ export class StaleViews {
     const view = new MaterializedView({ service: query.service, isMesh: query.through === "connect" }, this.#options.memory);
     view.fill(instances, meta.index);
     this.#put(token, datacenter, query, view, meta.lastContact);
+    if (instances.length === 0) void this.#retainEmpty(token, datacenter, query, meta);
   }
 
-  /** Ends the stale views of a service, because a live view has a later state. */
+  /**
+   * Keeps an empty list for tags if the older view of the whole service has instances with them.
+   * Other empty lists are not kept, because anyone can invent tags.
+   */
+  async #retainEmpty(token: string, datacenter: string, query: HealthQuery, meta: ReadMeta): Promise<void> {
+    const { clock, memory } = this.#options;
+    const byTags = this.#byService.get(keyOf(token, datacenter, query));
+    const whole = byTags?.get("");
+    if (whole === undefined || whole.view.index >= meta.index) return;
+    const gone = await inTurns(clock, selected(whole.view, query)).catch(() => []);
+    if (gone.length === 0 || !this.#views.has(whole) || byTags?.has(tagsOf(query))) return;
+    const view = new MaterializedView({ service: query.service, isMesh: query.through === "connect" }, memory);
+    view.fill([], meta.index);
+    this.#add(token, datacenter, query, view, meta.lastContact);
+  }
+
+  /** Ends the stale views of a service, because a live view has a later state or it is hidden. */
   supersede(token: string, query: HealthQuery): void {
     for (const stale of this.#byService.get(keyOf(token, "", query))?.values() ?? []) this.#end(stale);
   }
@@ -223,19 +241,25 @@ export class StaleViews {
     return meta && this.#render(from, request, query, meta).then((rendered) => ({ meta, rendered }));
   }
 
-  /** SRV records name the nodes of instances, so those names must resolve, too. */
+  /**
+   * SRV records name the nodes of instances, so those names must resolve, too. Views stay live for
+   * a while after their server has fallen silent.
+   */
   #answerNode({ render }: Request, name: string, token: string, datacenter: string): Promise<Shared<object>> | undefined {
-    const from = [...this.#views].findLast(
-      (stale) => stale.token === token && stale.datacenter === datacenter && stale.view.hasNode(name),
-    );
+    const { clock, liveViewsOf } = this.#options;
+    const live = datacenter === "" ? liveViewsOf(token).find((view) => view.hasNode(name)) : undefined;
+    const from = live
+      ? { token, view: live, contactAt: clock.monotonic(), lastContact: 0 }
+      : [...this.#views].findLast((one) => one.token === token && one.datacenter === datacenter && one.view.hasNode(name));
     const meta = from && this.#metaOf(from);
     if (from === undefined || meta === undefined) return undefined;
-    const found = inTurns(this.#options.clock, from.view.instances(name));
+    const found = inTurns(clock, from.view.instances(name));
     return found.then(([first]) => ({ meta, rendered: render(first && { node: first.node, services: [] }, meta) }));
   }
 
   /** Returns undefined if the view is too old, or its token may not be trusted any more. */
-  #metaOf({ token, view, contactAt, lastContact }: StaleView): ReadMeta | undefined {
+  #metaOf(from: Pick<StaleView, "token" | "view" | "contactAt" | "lastContact">): ReadMeta | undefined {
+    const { token, view, contactAt, lastContact } = from;
     const { clock, config } = this.#options;
     const [{ acl, dns }, now] = [config(), clock.monotonic()];
     const { grants, confirmedAt = 0 } = this.#tokens.get(token) ?? {};
@@ -252,7 +276,7 @@ export class StaleViews {
     const known = this.#renderings.get(key);
     if (known !== undefined) return Promise.resolve(known.rendered);
     function* steps(): Steps<object> {
-      const answer = yield* selectInstances(yield* from.view.instances(), query);
+      const answer = yield* selected(from.view, query);
       const rendered = request.render(answer, meta);
       // Anyone can invent tags.
       if (answer.length > 0) keep(rendered, answer.length);
@@ -270,15 +294,15 @@ export class StaleViews {
   }
 
   #put(token: string, datacenter: string, query: HealthQuery, view: MaterializedView, lastContact: Millis): void {
-    const { clock, bytesMax } = this.#options;
     const [key, tags] = [keyOf(token, datacenter, query), tagsOf(query)];
     for (const old of this.#byService.get(key)?.values() ?? []) if (tags === "" || tags === old.tags) this.#end(old);
     // One service must not take the place of all others.
-    if (view.size === 0 || view.bytes > bytesMax / 2 || !this.#tokens.has(token)) {
-      view.release();
-      return;
-    }
-    const contactAt = clock.monotonic();
+    if (view.size === 0 || view.bytes > this.#options.bytesMax / 2 || !this.#tokens.has(token)) view.release();
+    else this.#add(token, datacenter, query, view, lastContact);
+  }
+
+  #add(token: string, datacenter: string, query: HealthQuery, view: MaterializedView, lastContact: Millis): void {
+    const [key, tags, contactAt] = [keyOf(token, datacenter, query), tagsOf(query), this.#options.clock.monotonic()];
     const stale = { token, datacenter, key, tags, view, rendered: new Set<string>(), renderedBytes: 0, contactAt, lastContact };
     // The renderings of the whole service are older for these tags.
     const whole = this.#byService.get(key)?.get("");
@@ -342,7 +366,7 @@ export class StaleViews {
   }
 
   #sweepLater(): void {
-    const { clock, hasLiveViews } = this.#options;
+    const { clock, liveViewsOf } = this.#options;
     this.#sweep ??= clock.after(sweepInterval, () => {
       this.#sweep = undefined;
       const kept = new Set<string>();
@@ -350,11 +374,15 @@ export class StaleViews {
         if (clock.monotonic() - stale.contactAt >= this.#ageMax) this.#end(stale);
         else kept.add(stale.token);
       for (const [token, state] of this.#tokens)
-        if (!kept.has(token) && !(this.#ageMax > 0 && hasLiveViews(token))) this.#tokens.delete(token);
+        if (!kept.has(token) && !(this.#ageMax > 0 && liveViewsOf(token).length > 0)) this.#tokens.delete(token);
         else if (this.#servers !== "lost") void this.#confirm(token, state);
       if (this.#tokens.size > 0) this.#sweepLater();
     });
   }
+}
+
+function* selected(view: MaterializedView, query: HealthQuery): Steps<readonly CheckedInstance[]> {
+  return yield* selectInstances(yield* view.instances(), query);
 }
 
 function keyOf(token: string, datacenter: string, { service, through }: HealthQuery): string {
