@@ -311,8 +311,12 @@ function othersOf(config: AgentConfig): Others {
 }
 
 async function settle(agent: Agent, others: Others, clock: Clock): Promise<void> {
-  if (others === "none") await agent.ready();
-  else if (others === "joined") await readyWithOthers(agent, clock);
+  if (others === "joined") await readyWithOthers(agent, clock);
+  if (others !== "none") return;
+  await agent.ready().catch((error: unknown) => {
+    // A server that cannot write to its disk answers stale reads until it can.
+    if (!agent.stats()["raft"]?.["write_failure"]) throw error;
+  });
 }
 
 /** Resolves when the agent can read and write, or when `othersMax` is over. */

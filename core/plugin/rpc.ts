@@ -11,7 +11,7 @@ import type { CallOutcome } from "../serf/calls.ts";
 import type { AgentTls } from "../tls/tls.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
-import type { Millis, NodeId } from "../types/ids.ts";
+import type { LogIndex, Millis, NodeId } from "../types/ids.ts";
 
 /** Calls methods of servers. Calls are anonymous unless `options` has a token. */
 export interface RpcCaller {
@@ -51,6 +51,11 @@ export interface ServerContext {
     servers(): readonly { readonly id: NodeId; readonly address: string }[];
     /** Appends to the log. Unlike `store.write`, it rejects unless this server is the leader. */
     write(command: Command): Promise<CommandResult>;
+    /** Why this server cannot write to its disk. Undefined if it can. */
+    readonly writeFailure: string | undefined;
+    /** The last entry of this server's log, and the last one that it knows to be committed. */
+    readonly lastIndex: LogIndex;
+    readonly commitIndex: LogIndex;
   };
   /** Like `agent.snapshots`, but without a token. Undefined in a runtime without compression. */
   readonly snapshots: SnapshotApi | undefined;

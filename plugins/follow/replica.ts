@@ -98,7 +98,10 @@ export class Replica {
     );
     const file = await server.files.get(fileName);
     const saved: Saved | undefined = file && JSON.parse(text(file));
-    await server.store.fresh("consistent", this.#cancel);
+    // A server that cannot write does not lead. With its whole log, it has the rows of the cursors.
+    const { writeFailure, commitIndex, lastIndex } = server.raft;
+    const isComplete = writeFailure !== undefined && saved?.settings === this.#digest && commitIndex === lastIndex;
+    await server.store.fresh(isComplete ? "stale" : "consistent", this.#cancel);
     if (saved?.settings === this.#digest) this.#progress = [...saved.streams];
     else {
       if (saved === undefined && (await this.#removals([{ prefix: "" }, {}])).length > 0)
@@ -240,9 +243,17 @@ export class Replica {
   }
 
   async #apply(at: number, ops: readonly TxnOp[], progress: Progress): Promise<void> {
-    if (countOfFirst(ops, 0) < ops.length) await this.#invalidate(at);
+    if (countOfFirst(ops, 0) < ops.length) await this.#beginLoad(at);
     await this.#write(ops);
     await this.#save(at, progress);
+  }
+
+  /** If the disk cannot be written, rejects before clients lose the rows. */
+  async #beginLoad(at: number): Promise<void> {
+    await this.#options.server.store.fresh("consistent", this.#cancel);
+    // The log may still have room when the disk has none.
+    await this.#save(at, this.#progress[at] ?? null);
+    await this.#invalidate(at);
   }
 
   async #remove(stream: Stream, at: number): Promise<void> {
