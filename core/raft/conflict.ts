@@ -18,8 +18,7 @@ import type { RaftLog } from "./log.ts";
 import type { Append, SnapshotChunk } from "./messages.ts";
 import type { RaftState } from "./state.ts";
 
-/** After a restart, the store may know of more committed entries than the log does. */
-type Follower = Pick<RaftState, "log" | "committedBefore">;
+type Follower = Pick<RaftState, "log" | "knownCommitted">;
 
 /** Adds the checksum of the previous entry to a probe, if the log still has that entry. */
 export function withChecksum(log: RaftLog, append: Append): Append {
@@ -47,8 +46,11 @@ export function checkSnapshot(raft: Follower, { from, point }: SnapshotChunk): v
 }
 
 /** Checks that the leader's entry can be in one log with the committed ones. Terms never fall. */
-function checkTerm({ log, committedBefore }: Follower, leader: NodeId, { index, term }: Pick<LogEntry, "index" | "term">): void {
-  const committed = Math.max(log.committed, Math.min(committedBefore, log.last));
+function checkTerm(
+  { log, knownCommitted: committed }: Follower,
+  leader: NodeId,
+  { index, term }: Pick<LogEntry, "index" | "term">,
+): void {
   if (index > committed) {
     if (term < (log.termAt(committed) ?? 0)) throw conflict(leader, committed);
     return;

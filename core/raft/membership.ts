@@ -24,11 +24,11 @@ import { type Configuration, entryConfiguration, type MembershipChange, type Raf
 export const serversMax = 255;
 
 export function encodeConfiguration(configuration: Configuration): Bytes {
-  return encode(configuration.servers.map(({ id, address, voter, isMoving }) => raftServer({ id, address, voter }, isMoving)));
+  return encode(configuration.servers.map(({ id, address, voter, isStaging }) => raftServer({ id, address, voter }, isStaging)));
 }
 
-function raftServer(server: RaftServer, isMoving: unknown): RaftServer {
-  return isMoving === true ? { ...server, isMoving } : server;
+function raftServer(server: RaftServer, isStaging: unknown): RaftServer {
+  return isStaging === true ? { ...server, isStaging } : server;
 }
 
 /** Undefined for bytes that are not a configuration. */
@@ -39,11 +39,11 @@ export function decodeConfiguration(bytes: Bytes): Configuration | undefined {
   const seen = new Set<NodeId>();
   for (const item of value as readonly unknown[]) {
     if (typeof item !== "object" || item === null) return undefined;
-    const { id, address, voter, isMoving } = item as Readonly<Record<string, unknown>>;
+    const { id, address, voter, isStaging } = item as Readonly<Record<string, unknown>>;
     if (typeof id !== "string" || id === "" || typeof address !== "string" || typeof voter !== "boolean" || seen.has(id))
       return undefined;
     seen.add(id);
-    servers.push(raftServer({ id, address, voter }, isMoving));
+    servers.push(raftServer({ id, address, voter }, isStaging));
   }
   return { servers };
 }
@@ -57,13 +57,16 @@ export function changed(configuration: Configuration, change: MembershipChange):
   const at = servers.findIndex((server) => server.id === (change.kind === "add" ? change.server.id : change.id));
   switch (change.kind) {
     case "add": {
-      const { id, address, voter } = change.server;
+      const { id, address, voter, isStaging } = change.server;
       const existing = servers[at];
       // Adding a voter as a learner does not take its vote: an agent that restarts announces itself
       // as a learner again.
       if (existing === undefined) servers.push({ id, address, voter });
       else
-        servers[at] = raftServer({ id, address, voter: existing.voter || voter }, existing.voter && existing.address !== address);
+        servers[at] = raftServer(
+          { id, address, voter: existing.voter || voter },
+          existing.voter ? existing.address !== address : voter && isStaging,
+        );
       break;
     }
     case "demote": {
@@ -146,6 +149,11 @@ export class Membership {
    */
   othersVoteSince(index: LogIndex, id: NodeId): boolean {
     return this.#someVoterSince(index, (voter) => voter !== id);
+  }
+
+  /** True when a server voted at `index`, or in a later configuration, but does not now. */
+  hasLostVoterSince(index: LogIndex): boolean {
+    return this.#someVoterSince(index, (voter) => !this.isVoter(voter));
   }
 
   /** The configuration that was current at `index`, for a snapshot taken there. */

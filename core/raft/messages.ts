@@ -29,8 +29,8 @@ export interface RaftServer {
   readonly address: string;
   /** False for a learner: it receives the log but counts in no majority. */
   readonly voter: boolean;
-  /** Set between the two changes that give a voter a new address (membership.ts). */
-  readonly isMoving?: true;
+  /** A voter that counts in no majority until a second change adds it again (membership.ts). */
+  readonly isStaging?: true;
 }
 
 export interface Configuration {

@@ -11,15 +11,14 @@
  * Any two such sets share a process, unless a majority of the servers was copied. The second kind
  * lets a cluster recover when all its servers come back at new addresses. The leader then writes
  * the new addresses to the log (membership.ts).
+ *
+ * Two voters need more care, because one of them is already a majority with a third that the other
+ * does not count. So the second kind waits until the removal of a third voter is known to be
+ * committed, and autopilot adds a third voter in two steps, the first of which needs both.
  */
 import type { NodeId } from "../types/ids.ts";
 import type { RaftServer } from "./messages.ts";
-
-/** The parts of a server's state on which a quorum depends. */
-export interface QuorumState {
-  readonly membership: { readonly servers: readonly RaftServer[] };
-  readonly addresses: ReadonlyMap<NodeId, string>;
-}
+import type { RaftState } from "./state.ts";
 
 /** How many of `voters` servers form a majority. */
 export function majority(voters: number): number {
@@ -30,9 +29,11 @@ export function majority(voters: number): number {
  * The highest value that a quorum has reached. Given match indexes, this is the highest index that
  * a quorum holds. 0 without voters.
  */
-export function reachedByQuorum({ membership, addresses }: QuorumState, reachedBy: (voter: NodeId) => number): number {
+export function reachedByQuorum(raft: RaftState, reachedBy: (voter: NodeId) => number): number {
+  const { membership, addresses } = raft;
   const inPlace: number[] = [];
-  let byAll = Number.POSITIVE_INFINITY;
+  const mayHaveThird = membership.voters.length === 2 && membership.hasLostVoterSince(raft.knownCommitted);
+  let byAll = mayHaveThird ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
   for (const server of membership.servers) {
     if (!server.voter) continue;
     const value = reachedBy(server.id);
@@ -44,7 +45,7 @@ export function reachedByQuorum({ membership, addresses }: QuorumState, reachedB
 
 /** True if the configuration does not confirm the address from which a server answers. */
 export function hasMoved(server: RaftServer, address: string = server.address): boolean {
-  return server.isMoving === true || address !== server.address;
+  return server.isStaging === true || address !== server.address;
 }
 
 /** Sorts `values` in place by insertion, which is fastest for a cluster's few servers. */

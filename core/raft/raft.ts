@@ -310,6 +310,10 @@ export class RaftMachine implements Machine<RaftInput> {
   get commitIndex(): LogIndex {
     return this.#raft.log.committed;
   }
+  /** Like `commitIndex`, but also counts what was known before the start. */
+  get knownCommitIndex(): LogIndex {
+    return this.#raft.knownCommitted;
+  }
   get appliedIndex(): LogIndex {
     return this.#raft.log.applied;
   }
@@ -534,11 +538,15 @@ export class RaftMachine implements Machine<RaftInput> {
 
   /**
    * Follows the server that sent a leader's message. False when this term already has another
-   * leader, which cannot happen between correct servers.
+   * leader, which happens only if there are two histories (conflict.ts). A leader then steps down,
+   * so that the next term brings the conflict to light.
    */
   #follow(term: Term, leader: NodeId): boolean {
     const raft = this.#raft;
-    if (term === raft.term && raft.leader !== undefined && raft.leader !== leader) return false;
+    if (term === raft.term && raft.leader !== undefined && raft.leader !== leader) {
+      if (raft.role === "leader") raft.becomeFollower(term + 1, undefined);
+      return false;
+    }
     if (term > raft.term || raft.leader !== leader) raft.becomeFollower(term, leader);
     else raft.drawElectionDeadline(raft.timing.heartbeat);
     raft.leaderContact = raft.now;

@@ -233,6 +233,10 @@ export class RaftState {
   get mayCampaign(): boolean {
     return this.isVoter || this.membership.isVoterSince(this.log.committed, this.id);
   }
+  /** The commit index, or the one that the store had noted before the start if that is higher. */
+  get knownCommitted(): LogIndex {
+    return Math.max(this.log.committed, Math.min(this.committedBefore, this.log.last));
+  }
   get isSoleVoter(): boolean {
     return this.membership.voters.length === 1 && this.membership.voters[0] === this.id;
   }

@@ -42,6 +42,23 @@ describe("copied servers", () => {
     assert.equal(await huntCopies(seeds), undefined);
   });
 
+  simulated(
+    "a leader that is cut off while it removes a voter forms no quorum with a copy of the other one",
+    async (datacenter) => {
+      const [leader, second, third] = await datacenter.found(settings);
+      const host = datacenter.host(second.host);
+      const side = [leader.host.address, host.address];
+      datacenter.world.network.faults.cut = (from, to) => side.includes(from) !== side.includes(to);
+      await assert.rejects(async () => leader.agent.cluster.removeRaftServer?.(third.agent.nodeId, {}));
+      const restarted = await restart(datacenter, leader);
+      assert.equal((await groupOf(restarted)).length, 2);
+      await datacenter.start(host, "copy", settings);
+      await sleep(datacenter.world, 60_000);
+      await put(second.agent, "k", "majority");
+      await assert.rejects(put(restarted.agent, "k", "copy"), /No cluster leader/);
+    },
+  );
+
   for (const cutOff of ["leader", "follower"] as const)
     simulated(
       `a server whose committed entry is contradicted stops for good, after the ${cutOff} was cut off`,
@@ -69,7 +86,33 @@ describe("copied servers", () => {
   });
 });
 
+describe("a server that has lost its data", () => {
+  for (const which of [0, 1])
+    simulated(
+      `a wiped ${which === 0 ? "leader" : "follower"} that bootstraps with its old ID stops, and the others go on`,
+      async (datacenter) => {
+        const servers = await datacenter.found(settings);
+        const [{ host, agent }] = servers.splice(which, 1) as [Machine];
+        host.crash("process");
+        host.disk.copyFrom(datacenter.host().disk);
+        host.restart();
+        await datacenter.start(host, agent.config.nodeName, { bootstrap: true, node_id: agent.nodeId });
+        await sleep(datacenter.world, 60_000);
+        assert.equal(host.up, false);
+        for (const other of servers) assert.equal(await eventually(datacenter.world, () => get(other.agent, "founded")), "yes");
+      },
+    );
+});
+
 describe("servers that move", () => {
+  simulated("one of two remaining voters falls silent and moves, and the other confirms it", async (datacenter) => {
+    const [leader, second, third] = await datacenter.found();
+    third.host.crash("power");
+    await recovered(datacenter, [leader, second]);
+    await sleep(datacenter.world, 2000);
+    await recovered(datacenter, [leader, ...(await move(datacenter, [second], "power"))]);
+  });
+
   simulated("after all servers have moved, the cluster survives the loss of any one", async (datacenter) => {
     const moved = await move(datacenter, await datacenter.found(settings), "power");
     await recovered(datacenter, moved);

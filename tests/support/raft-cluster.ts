@@ -16,6 +16,7 @@ import {
   type RaftInput,
   type RaftLimits,
   type RaftMessage,
+  type RaftServer,
   type SnapshotPoint,
 } from "../../core/raft/messages.ts";
 import { hasMoved } from "../../core/raft/quorum.ts";
@@ -509,12 +510,12 @@ export class Cluster {
     const known = servers.find((server) => server.id === id);
     const voters = servers.filter(({ voter }) => voter).length;
     const draw = below(this.random, 3);
-    if (known === undefined)
-      this.feed(leader, { kind: "change", id: 0, change: { kind: "add", server: { id, address: id, voter: draw === 0 } } });
-    else if (!known.voter)
-      this.feed(leader, { kind: "change", id: 0, change: { kind: "add", server: { ...known, voter: true } } });
-    // Of two voters, the copied one would be half of the cluster.
-    else if (voters > (this.faults.copyEvery === 0 ? 2 : 3))
+    // As autopilot does. Only copies make it necessary.
+    const isStaging = this.faults.copyEvery > 0 && voters === 2;
+    const add = (server: RaftServer) => this.feed(leader, { kind: "change", id: 0, change: { kind: "add", server } });
+    if (known === undefined) add({ id, address: id, voter: draw === 0 && !isStaging });
+    else if (!known.voter || known.isStaging) add({ ...known, voter: true, ...(isStaging && { isStaging }) });
+    else if (voters > 2)
       this.feed(leader, { kind: "change", id: 0, change: draw === 0 ? { kind: "demote", id } : { kind: "remove", id } });
   }
 

@@ -25,7 +25,7 @@ import { type MembershipChange, type RaftServer, raftTiming } from "../../raft/m
 import { majority } from "../../raft/quorum.ts";
 import { configurationFault } from "../../raft/recovery.ts";
 import { AgentError, messageOf, rejected } from "../../types/errors.ts";
-import type { Millis, NodeId } from "../../types/ids.ts";
+import type { LogIndex, Millis, NodeId } from "../../types/ids.ts";
 import type { Members } from "../members/members.ts";
 import { serversAmong } from "../members/servers.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
@@ -50,7 +50,7 @@ export interface AutopilotState {
 
 export interface AutopilotAction {
   readonly change: MembershipChange;
-  readonly why: "joined" | "moved" | "stable" | "left" | "replica";
+  readonly why: "joined" | "moved" | "confirmed" | "stable" | "left" | "replica";
 }
 
 /** Returns the next change of the configuration. Undefined if none is due. */
@@ -64,8 +64,9 @@ export function nextChange(view: AutopilotState): AutopilotAction | undefined {
     if (view.skipped?.has(id) === true) continue;
     if (member.alive && server === undefined)
       return { change: { kind: "add", server: { id, address, voter: false } }, why: "joined" };
-    if (member.alive && server !== undefined && (server.address !== address || server.isMoving === true))
+    if (member.alive && server !== undefined && server.address !== address)
       return { change: { kind: "add", server: { ...server, address } }, why: "moved" };
+    if (member.alive && server?.isStaging === true) return { change: { kind: "add", server }, why: "confirmed" };
     const mayGo = id !== self && member.status === "left" && server !== undefined && leavesQuorum(view, [id]);
     if (mayGo) return { change: { kind: "remove", id }, why: "left" };
     // This may be the leader itself, which then steps down.
@@ -83,7 +84,9 @@ export function nextChange(view: AutopilotState): AutopilotAction | undefined {
     const since = view.healthySince.get(server.id);
     if (server.voter || since === undefined || view.now - since < view.autopilot.serverStabilizationTime) continue;
     if (present.get(server.id)?.readReplica === true) continue;
-    return { change: { kind: "add", server: { ...server, voter: true } }, why: "stable" };
+    // Both of two voters must know of a third before it counts (core/raft/quorum.ts).
+    const isThird = servers.filter(({ voter }) => voter).length === 2;
+    return { change: { kind: "add", server: { ...server, voter: true, ...(isThird && { isStaging: true }) } }, why: "stable" };
   }
   return undefined;
 }
@@ -183,7 +186,7 @@ export interface AutopilotOptions {
   readonly requests: {
     ask(
       to: NodeId,
-      request: { readonly kind: "belonging"; readonly servers: readonly NodeId[] },
+      request: { readonly kind: "belonging"; readonly servers: readonly NodeId[]; readonly lastIndex: LogIndex },
       timeout: Millis,
     ): Promise<unknown>;
   };
@@ -385,7 +388,7 @@ export class Autopilot {
     const { requests, raft, logger } = this.#options;
     const ours = raft.servers().map((server) => server.id);
     try {
-      const answer = await requests.ask(id, { kind: "belonging", servers: ours }, belongingTimeout);
+      const answer = await requests.ask(id, { kind: "belonging", servers: ours, lastIndex: raft.lastIndex }, belongingTimeout);
       return Array.isArray(answer) ? answer.map(String) : [];
     } catch (error) {
       logger.log("debug", "failed to ask a new server for its cluster", { id, error: messageOf(error) });

@@ -19,7 +19,7 @@ import { pieceBytesMax } from "../../raft/pieces.ts";
 import type { Peers } from "../../peers/peers.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { rejected } from "../../types/errors.ts";
-import { checkedIds, checkedInteger, type Millis, type NodeId } from "../../types/ids.ts";
+import { checkedIds, checkedInteger, type LogIndex, type Millis, type NodeId } from "../../types/ids.ts";
 
 export type ServerRequest =
   /** Writes an encoded command of the catalog. The answer is its {@link CommandResult}. */
@@ -39,9 +39,9 @@ export type ServerRequest =
   /**
    * "My cluster has these servers. To which cluster do you belong?" The answer is the IDs of that
    * cluster's servers. If the server was free, the answer is empty, and the server now belongs to
-   * the cluster that asks.
+   * the cluster that asks. `lastIndex` is the end of the leader's log.
    */
-  | { readonly kind: "belonging"; readonly servers: readonly NodeId[] }
+  | { readonly kind: "belonging"; readonly servers: readonly NodeId[]; readonly lastIndex?: LogIndex }
   /**
    * A message with which servers bootstrap a cluster. Only core/agent/bootstrap understands it.
    * Servers of earlier releases know the kind by this name.
@@ -76,7 +76,9 @@ export function decodeRequest(bytes: Bytes): ServerRequest | undefined {
       return typeof id === "string" && id.length <= sessionIdLengthMax ? { kind, id } : undefined;
     case "belonging": {
       const servers = checkedIds(fields["servers"], serversMax);
-      return servers === undefined || servers.length === 0 ? undefined : { kind, servers };
+      const lastIndex = checkedInteger(fields["lastIndex"]);
+      if (servers === undefined || servers.length === 0) return undefined;
+      return lastIndex === undefined ? { kind, servers } : { kind, servers, lastIndex };
     }
     case "founding":
       return { kind, message };

@@ -270,7 +270,9 @@ export class Server implements Role {
       case "renewSession":
         return encode(await store.serve(request, from));
       case "belonging":
-        return encode(raft.hasData ? raft.servers().map(({ id }) => id) : await bootstrap.claim(request.servers));
+        return encode(
+          raft.hasData ? raft.clusterFor(request.lastIndex ?? Number.POSITIVE_INFINITY) : await bootstrap.claim(request.servers),
+        );
       case "founding":
         return encode(await bootstrap.answer(from, request.message));
       default:

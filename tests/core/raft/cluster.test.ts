@@ -47,7 +47,7 @@ describe("a Raft cluster under random faults", () => {
   it("keeps one history while copies of a server run beside it at other addresses", () => {
     for (const seed of seeds.slice(0, Math.ceil(seeds.length / 2))) {
       try {
-        runSeed(seed, { ...drawFaults(seededRandom(seed)), copyEvery: 2000, partitionEvery: 500 });
+        runSeed(seed, { ...drawFaults(seededRandom(seed)), copyEvery: 2000, partitionEvery: 500, changeEvery: 300 });
       } catch (error) {
         throw new Error(`RAFT_SEED=${seed}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
       }

@@ -21,7 +21,7 @@ function logOf(entries: string, committed = 0): RaftLog {
   return log;
 }
 
-const follower = (log: RaftLog, committedBefore = 0) => ({ log, committedBefore });
+const follower = (log: RaftLog, knownCommitted = log.committed) => ({ log, knownCommitted });
 
 /** The leader's probe with its entries after `previousIndex`, as it arrives. */
 function probe(leader: RaftLog, previousIndex: number): Append {

@@ -182,7 +182,8 @@ export class RaftNode {
     const voters = this.servers().filter(({ voter }) => voter);
     const hasSenderMoved = voters.some((server) => server.id === from && hasMoved(server, address));
     // If the originals still run, they may have a majority, and all voters here are not enough.
-    if (hasSenderMoved && 2 * voters.filter(({ id }) => peers.hasTimedOut(id)).length >= voters.length) {
+    const timedOut = voters.filter(({ id }) => peers.hasTimedOut(id)).length;
+    if (hasSenderMoved && timedOut > 1 && 2 * timedOut >= voters.length) {
       this.#warnOnce(mayBeCopies, { id: from, address: address ?? "" });
       return false;
     }
@@ -345,6 +346,15 @@ export class RaftNode {
   /** Returns the current configuration. */
   servers(): readonly RaftServer[] {
     return this.#machine?.configuration.servers ?? [];
+  }
+
+  /**
+   * Returns the servers of this one's cluster, for a leader whose log ends at `leaderIndex`. One
+   * that lacks committed entries leads another cluster, even if it has the ID of a server here.
+   */
+  clusterFor(leaderIndex: LogIndex): readonly NodeId[] {
+    if (leaderIndex < (this.#machine?.knownCommitIndex ?? 0)) return [this.#options.nodeId];
+    return this.servers().map(({ id }) => id);
   }
 
   /** Returns the leader, if it is known here. */
