@@ -35,6 +35,8 @@ const roundsPerTimeout = 10;
 const roundTimesMax = 64;
 /** A leader outlasts one long pause in this many heartbeat timeouts, by default a minute. */
 const timeoutsBetweenPauses = 12;
+/** A pause within this many heartbeat timeouts after the election began with the term. */
+const earlyTimeouts = 5;
 /** The part of the lease that the leader uses. */
 const leaseShare = 0.9;
 /**
@@ -136,14 +138,19 @@ function majorityContact(raft: RaftState): Millis {
  * True when this leader must step down because no majority answers: another server may lead without
  * its knowing. But a leader whose own process was paused (a starved machine, a long computation)
  * has sent no heartbeats, so it first asks again. It does that only once in a while, because a
- * leader that is paused again and again slows down every write.
+ * leader that is paused again and again slows down every write. A leader whose pauses began with
+ * its term always asks: all servers are probably overloaded then, and each election would start the
+ * time of all sessions again.
  */
 export function majorityIsSilent(raft: RaftState): boolean {
   const { leadership, now, timing } = raft;
   if (leadership === undefined) return false;
-  if (now - Math.max(majorityContact(raft), leadership.pausedAt) <= timing.lease) return false;
+  const heard = majorityContact(raft);
+  if (now - Math.max(heard, leadership.pausedAt) <= timing.lease) return false;
   const wasPaused = now > leadership.nextHeartbeat + timing.heartbeat / roundsPerTimeout;
-  if (!wasPaused || now < leadership.pausedAt + timeoutsBetweenPauses * timing.heartbeat) return true;
+  if (!wasPaused || heard <= leadership.pausedAt) return true;
+  leadership.wasPausedEarly ||= now < leadership.electedAt + earlyTimeouts * timing.heartbeat;
+  if (!leadership.wasPausedEarly && now < leadership.pausedAt + timeoutsBetweenPauses * timing.heartbeat) return true;
   leadership.pausedAt = now;
   return false;
 }

@@ -55,6 +55,9 @@ export class Leadership {
    * no heartbeats. The silence of the others is measured from then on.
    */
   pausedAt: Millis = Number.NEGATIVE_INFINITY;
+  readonly electedAt: Millis;
+  /** True if it was paused for longer than its lease soon after its election. */
+  wasPausedEarly = false;
   /** Number of the newest heartbeat round; 0 before the first. */
   round = 0;
   /**
@@ -89,6 +92,7 @@ export class Leadership {
   constructor(firstIndex: LogIndex, now: Millis) {
     this.firstIndex = firstIndex;
     this.nextHeartbeat = now;
+    this.electedAt = now;
   }
 }
 

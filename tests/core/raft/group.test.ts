@@ -296,7 +296,7 @@ describe("a group of Raft drivers", () => {
     await group.stopAll();
   });
 
-  it("keeps its leader when that was paused for less than an election timeout", async () => {
+  it("keeps a leader that is paused for less than an election timeout, again and again since its election", async () => {
     const group = await began();
     const { leader } = group;
     const { id, term } = leader.state();
@@ -305,7 +305,7 @@ describe("a group of Raft drivers", () => {
       process.halt();
       await group.pass(700);
       process.resume();
-      await group.pass(12_000);
+      await group.pass(250);
     }
     assert.equal(leader.isLeader(), true);
     assert.equal(leader.state().term, term);
@@ -316,6 +316,7 @@ describe("a group of Raft drivers", () => {
     const group = await began();
     const { leader } = group;
     const { process } = group.members.get(leader.state().id) as Member;
+    await group.pass(5000);
     for (const isKept of [true, false]) {
       process.halt();
       await group.pass(700);
