@@ -167,7 +167,8 @@ export class CatalogReads {
     const shared = useCache
       ? cache.sharedNow<View>(key, this.#token)
       : store.sharedNow<View>(key, consistencyOf(settings), this.#token);
-    return shared !== undefined && stalenessOf(shared) <= maxStale ? noted(shared, settings, freshness) : undefined;
+    const isUsable = shared !== undefined && stalenessOf(shared) <= maxStale && !isPastMaxAge(shared, settings);
+    return isUsable ? noted(shared, settings, freshness) : undefined;
   }
 
   /**
@@ -212,7 +213,7 @@ export class CatalogReads {
     return this.#options.agent.cache
       .readShared({ key, query, options, render, renderLong })
       .then(async (found) =>
-        this.#tooStale(stalenessOf(found), settings)
+        this.#tooStale(stalenessOf(found), settings) || isPastMaxAge(found, settings)
           ? make(await this.#readLater(query, datacenter, "default", settings))
           : noted(found, settings, freshness),
       );
@@ -279,6 +280,11 @@ export class CatalogReads {
     if (lastContact > staleAfter) this.#staleQueries.add(1);
     return lastContact > settings.config.dns.maxStale;
   }
+}
+
+/** With 0, `use_cache` keeps its answers for as long as Consul does. */
+function isPastMaxAge({ age = 0 }: Shared<object> & { readonly age?: number }, { config }: Settings): boolean {
+  return config.dns.serveStaleMaxAge > 0 && age >= config.dns.serveStaleMaxAge;
 }
 
 /** Returns the view, and notes if it is stale. The cache has an `age` while its watch fails. */

@@ -138,6 +138,16 @@ describe("DNS at a client agent without servers", () => {
     "a server's list": { use_streaming_backend: false },
     "the cache": { dns_config: { use_cache: true } },
   };
+  const cached = { dns_config: { use_cache: true, serve_stale_max_age: "2m" } };
+  scenario("ends the stale answers of use_cache at serve_stale_max_age", { client: cached }, async (cluster) => {
+    assert.equal(await cluster.ask("web.service"), fresh);
+    await cluster.killServer();
+    await sleep(cluster.world, minute);
+    assert.equal(await cluster.ask("web.service"), stale);
+    await sleep(cluster.world, 2 * minute);
+    assert.equal(await cluster.ask("web.service"), "SERVFAIL");
+  });
+
   for (const [source, client] of Object.entries(sources))
     scenario(`marks an answer from ${source} as stale until the server is back`, { client }, async (cluster) => {
       assert.equal(await cluster.ask("web.service"), fresh);

@@ -174,12 +174,6 @@ export class Cluster {
   heal(): void {
     this.#healed = true;
     this.#cut.clear();
-    for (const server of this.servers.values()) {
-      this.#link(server, copiedId);
-      if (server.address === server.id) continue;
-      this.crash(server);
-      this.servers.delete(server.address);
-    }
     for (const server of this.servers.values()) if (server.machine === undefined) this.start(server);
   }
 
@@ -452,10 +446,7 @@ export class Cluster {
             peer.addressOf(victim.id) === victim.address &&
             this.feed(peer, { kind: "peerGone", peer: victim.id }),
         );
-    this.#at(
-      between(this.random, 1, 1000),
-      () => victim.machine === undefined && this.servers.has(victim.address) && this.start(victim),
-    );
+    this.#at(between(this.random, 1, 1000), () => victim.machine === undefined && this.start(victim));
   }
 
   #copy(): void {

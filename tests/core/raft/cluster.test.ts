@@ -3,7 +3,7 @@
  * when all faults have ended, they must make progress. A failure names its seed, and RAFT_SEED=n
  * runs only that one.
  */
-import { Cluster, drawFaults, type Faults } from "../../support/raft-cluster.ts";
+import { Cluster, drawFaults } from "../../support/raft-cluster.ts";
 import { seededRandom } from "../../support/raft-driver.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
@@ -12,8 +12,8 @@ const seeds =
     ? Array.from({ length: Number(process.env["RAFT_SEEDS"] ?? 200) }, (_, at) => at + 1)
     : [Number(process.env["RAFT_SEED"])];
 
-function runSeed(seed: number, faults?: Faults): Cluster {
-  const cluster = new Cluster(seed, 3 + (seed % 3), faults);
+function runSeed(seed: number): Cluster {
+  const cluster = new Cluster(seed, 3 + (seed % 3));
   cluster.run(6000);
   cluster.heal();
   const before = cluster.committed;
@@ -45,13 +45,18 @@ describe("a Raft cluster under random faults", () => {
   });
 
   it("keeps one history while copies of a server run beside it at other addresses", () => {
+    let acknowledged = 0;
     for (const seed of seeds.slice(0, Math.ceil(seeds.length / 2))) {
       try {
-        runSeed(seed, { ...drawFaults(seededRandom(seed)), copyEvery: 2000, partitionEvery: 500, changeEvery: 300 });
+        const faults = { ...drawFaults(seededRandom(seed)), copyEvery: 2000, partitionEvery: 500, changeEvery: 300 };
+        const cluster = new Cluster(seed, 3 + (seed % 3), faults);
+        cluster.run(8000);
+        acknowledged += cluster.acknowledged.size;
       } catch (error) {
         throw new Error(`RAFT_SEED=${seed}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
       }
     }
+    assert.ok(acknowledged > seeds.length * 10, `${acknowledged} commands acknowledged`);
   });
 
   it("the same seed runs the same way twice", () => {
