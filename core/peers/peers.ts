@@ -17,7 +17,7 @@
  * the server named in the handshake. While the link to a server is open, no other process speaks
  * for it.
  */
-import type { Clock, Timer } from "../ports/clock.ts";
+import { type Clock, readUntil, type Timer } from "../ports/clock.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
 import type { Random } from "../ports/random.ts";
 import type { ByteStream, Streams } from "../ports/streams.ts";
@@ -346,7 +346,7 @@ class Silence {
 
   #watch(left: Millis): Timer {
     return this.#clock.after(left, () => {
-      const still = this.#since + silenceMax - this.#clock.monotonic();
+      const still = this.#since + silenceMax - readUntil(this.#clock);
       if (still > 0) this.#timer = this.#watch(still);
       else this.#stream.abort(new AgentError("timeout", { message: "i/o timeout" }));
     });

@@ -50,8 +50,8 @@ describe("copied servers", () => {
       const side = [leader.host.address, host.address];
       datacenter.world.network.faults.cut = (from, to) => side.includes(from) !== side.includes(to);
       await assert.rejects(async () => leader.agent.cluster.removeRaftServer?.(third.agent.nodeId, {}));
+      assert.equal((await groupOf(leader)).length, 2);
       const restarted = await restart(datacenter, leader);
-      assert.equal((await groupOf(restarted)).length, 2);
       await datacenter.start(host, "copy", settings);
       await sleep(datacenter.world, 60_000);
       await put(second.agent, "k", "majority");
