@@ -69,6 +69,12 @@ export function changed(configuration: Configuration, change: MembershipChange):
         );
       break;
     }
+    case "stage": {
+      const existing = servers[at];
+      if (existing === undefined) return undefined;
+      servers[at] = raftServer(existing, existing.voter);
+      break;
+    }
     case "demote": {
       const existing = servers[at];
       if (existing === undefined) return undefined;
@@ -151,9 +157,14 @@ export class Membership {
     return this.#someVoterSince(index, (voter) => voter !== id);
   }
 
-  /** True when a server voted at `index`, or in a later configuration, but does not now. */
+  /**
+   * True when the last change came after `index`, and took the vote of a server that was not
+   * staging. Earlier changes are committed, or the last one would not have been made.
+   */
   hasLostVoterSince(index: LogIndex): boolean {
-    return this.#someVoterSince(index, (voter) => !this.isVoter(voter));
+    if (this.index <= index) return false;
+    const before = this.#remembered.at(-2)?.configuration.servers ?? [];
+    return before.some(({ id, voter, isStaging }) => voter && isStaging !== true && !this.isVoter(id));
   }
 
   /** The configuration that was current at `index`, for a snapshot taken there. */

@@ -47,6 +47,8 @@ export type MembershipChange =
    * it a vote. A voter counts at a new address when it has been added there twice.
    */
   | { readonly kind: "add"; readonly server: RaftServer }
+  /** Makes a voter staging, before it loses its vote (quorum.ts). */
+  | { readonly kind: "stage"; readonly id: NodeId }
   | { readonly kind: "demote"; readonly id: NodeId }
   | { readonly kind: "remove"; readonly id: NodeId };
 

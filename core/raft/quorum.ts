@@ -13,8 +13,9 @@
  * the new addresses to the log (membership.ts).
  *
  * Two voters need more care, because one of them is already a majority with a third that the other
- * does not count. So the second kind waits until the removal of a third voter is known to be
- * committed, and autopilot adds a third voter in two steps, the first of which needs both.
+ * does not count. So autopilot adds and removes a third voter in two steps. In between it is
+ * staging, which both others must confirm. After a removal in one step, the second kind waits until
+ * that is known to be committed.
  */
 import type { NodeId } from "../types/ids.ts";
 import type { RaftServer } from "./messages.ts";

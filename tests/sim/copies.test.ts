@@ -50,7 +50,6 @@ describe("copied servers", () => {
       const side = [leader.host.address, host.address];
       datacenter.world.network.faults.cut = (from, to) => side.includes(from) !== side.includes(to);
       await assert.rejects(async () => leader.agent.cluster.removeRaftServer?.(third.agent.nodeId, {}));
-      assert.equal((await groupOf(leader)).length, 2);
       const restarted = await restart(datacenter, leader);
       await datacenter.start(host, "copy", settings);
       await sleep(datacenter.world, 60_000);
@@ -111,6 +110,22 @@ describe("servers that move", () => {
     await recovered(datacenter, [leader, second]);
     await sleep(datacenter.world, 2000);
     await recovered(datacenter, [leader, ...(await move(datacenter, [second], "power"))]);
+  });
+
+  simulated("two voters lose power just after a third was removed, and recover at new addresses", async (datacenter) => {
+    const [leader, second, third] = await datacenter.found(settings);
+    third.host.crash("power");
+    await leader.agent.cluster.removeRaftServer?.(third.agent.nodeId, {});
+    await recovered(datacenter, await move(datacenter, [leader, second], "power"));
+  });
+
+  simulated("all servers recover at new addresses after a removal that only the leader has stored", async (datacenter) => {
+    const servers = await datacenter.found(settings);
+    const [leader, , third] = servers;
+    datacenter.world.network.faults.cut = (from, to) => from !== to;
+    await assert.rejects(async () => leader.agent.cluster.removeRaftServer?.(third.agent.nodeId, {}));
+    datacenter.world.network.faults.cut = () => false;
+    await recovered(datacenter, await move(datacenter, servers, "process"));
   });
 
   simulated("after all servers have moved, the cluster survives the loss of any one", async (datacenter) => {

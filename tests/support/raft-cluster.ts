@@ -505,7 +505,9 @@ export class Cluster {
     const isStaging = this.faults.copyEvery > 0 && voters === 2;
     const add = (server: RaftServer) => this.feed(leader, { kind: "change", id: 0, change: { kind: "add", server } });
     if (known === undefined) add({ id, address: id, voter: draw === 0 && !isStaging });
-    else if (!known.voter || known.isStaging) add({ ...known, voter: true, ...(isStaging && { isStaging }) });
+    else if (!known.voter || (known.isStaging && draw === 1)) add({ ...known, voter: true, ...(isStaging && { isStaging }) });
+    else if (this.faults.copyEvery > 0 && voters === 3 && draw === 1)
+      this.feed(leader, { kind: "change", id: 0, change: { kind: "stage", id } });
     else if (voters > 2)
       this.feed(leader, { kind: "change", id: 0, change: draw === 0 ? { kind: "demote", id } : { kind: "remove", id } });
   }

@@ -293,11 +293,11 @@ export class Autopilot {
    * Rejects with `rejected` if that takes long.
    */
   async #changeInTurn(membership: MembershipChange): Promise<void> {
-    const { raft, clock } = this.#options;
+    const { clock } = this.#options;
     const deadline = clock.monotonic() + turnWaitMax;
     for (;;) {
       try {
-        return await raft.change(membership);
+        return await this.#change(membership);
       } catch (error) {
         if (!(error instanceof AgentError) || error.code !== "rate-limited") throw error;
         if (clock.monotonic() >= deadline) throw new AgentError("rejected", { message: error.message, cause: error });
@@ -306,8 +306,21 @@ export class Autopilot {
     }
   }
 
+  /**
+   * Makes a change. One of three voters is first made staging. Otherwise the other two could not
+   * elect a leader at new addresses, unless they knew that the change was committed
+   * (core/raft/quorum.ts).
+   */
+  async #change(change: MembershipChange): Promise<void> {
+    const { raft } = this.#options;
+    const voters = raft.servers().filter(({ voter }) => voter);
+    const lost = change.kind === "add" ? undefined : voters.find(({ id }) => id === change.id);
+    if (voters.length === 3 && lost !== undefined && lost.isStaging !== true) await raft.change({ kind: "stage", id: lost.id });
+    await raft.change(change);
+  }
+
   async #look(): Promise<void> {
-    const { clock, raft, logger } = this.#options;
+    const { clock, logger } = this.#options;
     this.#noteHealth();
     for (const [id, until] of this.#removed) if (until <= clock.monotonic()) this.#removed.delete(id);
     const skipped = new Set(this.#removed.keys());
@@ -331,7 +344,7 @@ export class Autopilot {
         skipped.add(uncounted);
         continue;
       }
-      await raft.change(step.change);
+      await this.#change(step.change);
       const { change: done, why } = step;
       // The new server may replace a dead one, which can now be removed.
       if (why === "joined") this.#cleanupAt = clock.monotonic();
@@ -431,7 +444,7 @@ export class Autopilot {
   }
 
   async #cleanUp(): Promise<void> {
-    const { clock, logger, members, raft } = this.#options;
+    const { clock, logger, members } = this.#options;
     this.#cleanupAt = clock.monotonic() + cleanupInterval;
     const view = this.#view();
     if (!view.autopilot.cleanupDeadServers) return;
@@ -449,7 +462,7 @@ export class Autopilot {
     for (const id of unknown) {
       if (!unknownBefore.has(id)) continue;
       logger.log("info", "Attempting removal of stale server", { id });
-      await raft.change({ kind: "remove", id });
+      await this.#change({ kind: "remove", id });
     }
   }
 }

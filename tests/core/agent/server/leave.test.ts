@@ -130,7 +130,10 @@ describe("an operator who takes a server out", () => {
         message: /^Not removing the server: of the 2 others with a vote 1 is in reach, which is no quorum/,
       });
       await looking.remove("c");
-      assert.deepEqual(changes, [{ kind: "remove", id: "c" }]);
+      assert.deepEqual(changes, [
+        { kind: "stage", id: "c" },
+        { kind: "remove", id: "c" },
+      ]);
     }
   });
 
