@@ -39,7 +39,8 @@ describe("a snapshot with odd values", { skip }, () => {
     const args = ["-dev", `-hcl=${settings}`];
     const agent = await RunningAgent.start({ command, address: `${network}.${at}`, args, ready: /agent running/ });
     await insist(
-      () => agent.request("GET", "/v1/connect/ca/configuration"),
+      // Consul 1.8 may close the connection as long as it has no such configuration.
+      () => agent.request("GET", "/v1/connect/ca/configuration").catch(() => ({ status: 0, body: "" })),
       ({ status, body }) => status === 200 && body.includes("LeafCertTTL"),
     );
     return agent;

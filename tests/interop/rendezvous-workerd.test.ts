@@ -17,13 +17,13 @@ export class RendezvousObject {
   constructor(state) {
     this.storage = durableObjectStorage(state.storage);
     const audit = (event, fields) => this.audit.push({ event, ...fields });
-    this.opened = createRendezvous({ ...${JSON.stringify(suiteOptions)}, storage: this.storage, audit, now: () => this.now, monotonic: () => this.elapsed });
+    this.open = () => createRendezvous({ ...${JSON.stringify(suiteOptions)}, storage: this.storage, audit, now: () => this.now, monotonic: () => this.elapsed });
   }
   async fetch(request) {
     if (request.url.endsWith("/inspect")) return Response.json({ audit: this.audit, stored: [...await this.storage.list("")] });
     this.elapsed += Math.max(0, Number(request.headers.get("now")) - this.now);
     this.now = Number(request.headers.get("now"));
-    return (await this.opened).fetch(request, request.headers.get("from"));
+    return (await (this.opened ??= this.open())).fetch(request, request.headers.get("from"));
   }
 }
 export default { fetch: (request, env) => env.RENDEZVOUS.getByName("main").fetch(request) };`;
