@@ -259,6 +259,8 @@ export class Replica {
   async #remove(stream: Stream, at: number): Promise<void> {
     if (this.#progress[at] !== null) await this.#invalidate(at);
     await this.#write(await this.#removals([stream]));
+    // The rows must go even on a full disk, so the file may still have their cursor.
+    await this.#saving.catch(() => this.#save(at, null));
   }
 
   #invalidate(at: number): Promise<void> {

@@ -35,4 +35,34 @@ describe("a replica whose disk is full", () => {
     await disk.clear(process.pid);
     await hasKeys(replica, 201);
   });
+
+  it("answers 503 after a restart, and not an empty state, if its token was deleted meanwhile", async (test) => {
+    const disk = await FullDisk.make();
+    if (!disk.isMounted) return test.skip("a limit on file sizes would apply to the test itself");
+    const acl = { enabled: true, default_policy: "deny", tokens: { master: "root", agent: "root" } };
+    const asRoot = { method: "PUT", headers: { "X-Consul-Token": "root" } };
+    let start: () => Promise<AgentHandle>;
+    {
+      await using origin = await createAgent({ config: { acl } });
+      await origin.fetch("/v1/kv/old", { ...asRoot, body: "" });
+      const created = await origin.fetch("/v1/acl/token", { ...asRoot, body: '{"Policies":[{"Name":"global-management"}]}' });
+      const { AccessorID, SecretID } = (await created.json()) as { AccessorID: string; SecretID: string };
+      const follow = { address: origin.url, token: SecretID, kv_prefixes: [""] };
+      start = () => createAgent({ listen: "none", config: { follow }, dataDir: join(disk.folder, "data") });
+      await using replica = await start();
+      const says = (pattern: RegExp) =>
+        insist(
+          () => read(replica, "/v1/kv/old?stale"),
+          (body) => pattern.test(body),
+        );
+      await hasKeys(replica, 1);
+      await disk.fill(process.pid);
+      await origin.fetch(`/v1/acl/token/${AccessorID}`, { ...asRoot, method: "DELETE" });
+      await says(/has no data/);
+      await disk.clear(process.pid);
+      await says(/has no data.*403/);
+    }
+    await using replica = await start();
+    assert.equal((await replica.fetch("/v1/kv/old?stale")).status, 503);
+  });
 });
