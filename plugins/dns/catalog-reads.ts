@@ -122,9 +122,10 @@ export class CatalogReads {
     execution: Execution,
     datacenter: string,
     settings: Settings,
+    freshness: Freshness,
   ): Promise<Executed["answer"] | undefined> {
     const { cache } = this.#options.agent;
-    const { useCache, cacheMaxAge, allowStale, maxStale } = settings.config.dns;
+    const { useCache, cacheMaxAge, allowStale, maxStale, serveStaleMaxAge } = settings.config.dns;
     const options = { consistency: consistencyOf(settings), datacenter, token: this.#token };
     const load = async (): Promise<Executed["answer"] | undefined> => {
       try {
@@ -140,10 +141,12 @@ export class CatalogReads {
     const terms = {
       token: options.token,
       maxAge: cacheMaxAge || executionAgeMaxDefault,
-      staleIfError: allowStale ? maxStale : 0,
+      staleIfError: allowStale ? Math.min(maxStale, serveStaleMaxAge || maxStale) : 0,
       waitMax: executionTimeout,
     };
-    return (await cache.fetch(`dns ${executionKey(execution, options)}`, terms, load)).value;
+    const { value, age } = await cache.fetch(`dns ${executionKey(execution, options)}`, terms, load);
+    if (age >= terms.maxAge && serveStaleMaxAge > 0) freshness.isStale = true;
+    return value;
   }
 
   /** Chooses the source of a view. `exists` tells whether an answer has found the name. */

@@ -184,7 +184,7 @@ export class Lookup {
     // The query may exist. After NXDOMAIN, a resolver would cache that and ask no other agent.
     if (executor === undefined) return { ...nothing, rcode: rcodes.notImplemented };
     const execution = { idOrName, sourceIp: sourceIpOf(question.host, question.subnet) };
-    const answer = await this.#catalog.execute(executor, execution, datacenter, settings);
+    const answer = await this.#catalog.execute(executor, execution, datacenter, settings, question.freshness);
     if (answer === undefined || answer.instances.length === 0) return this.missing(settings);
     const entries = await inTurns(this.#options.clock, preparedEntries(answer, question.type, settings));
     return this.#instances(withoutLoops(entries, question.labels), question, settings);

@@ -205,4 +205,21 @@ describe("a prepared query", () => {
     await clock.advance(500);
     assert.match(await Promise.race([answer, settle().then(() => "held back by a silent server")]), /^10\./);
   });
+
+  it("with use_cache has the TTL of a stale answer while the servers are away, and ends at serve_stale_max_age", async () => {
+    const { on } = executing(true);
+    const { agent, configure } = on.agent;
+    const clock = new VirtualClock();
+    const values = new FetchedValues(clock);
+    Object.assign(agent, { cache: { fetch: values.fetch.bind(values, "") } });
+    configure({ dns: { ...agent.config.dns, useCache: true, serveStaleMaxAge: 60_000 } });
+    const answerAfter = async (duration: number): Promise<string> => {
+      await clock.advance(duration);
+      return printReply((await on.answer(encodeQuery("q.query.consul", "A"), "udp")) as Uint8Array).join();
+    };
+    for (const duration of [0, 500]) assert.match(await answerAfter(duration), / 7 A /);
+    on.executor.execute = () => Promise.reject(new AgentError("no-leader", { message: "No cluster leader" }));
+    assert.match(await answerAfter(30_000), / 5 A /);
+    assert.match(await answerAfter(30_000), /SERVFAIL/);
+  });
 });
