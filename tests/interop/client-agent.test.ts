@@ -195,6 +195,24 @@ describe("our client agent under three real Consul servers", { skip }, () => {
     await until<Check[]>(client, `/v1/health/node/s${at + 1}`, (checks) => serfHealth(checks) === "critical");
   });
 
+  it("our client gives stale DNS answers while their servers are paused", needsDig, async () => {
+    const shows = (name: string, pattern: RegExp) =>
+      insist(
+        () => client.dig(name),
+        (output) => pattern.test(output),
+      );
+    const fresh = /\s0\s+IN\s+A\s/;
+    await shows("web.service.consul", fresh);
+    for (const each of servers) each.signal("SIGSTOP");
+    try {
+      for (const name of ["web.service.consul", "v1.web.service.consul", "ours.node.consul"])
+        await shows(name, /EDE: 3 \(Stale Answer\)[\s\S]*\s5\s+IN\s+A\s/);
+    } finally {
+      for (const each of servers) each.signal("SIGCONT");
+    }
+    await shows("web.service.consul", fresh);
+  });
+
   it("our client leaves by their command, and is gone from their catalog", async () => {
     assert.equal((await theirs("leave")).stdout, "Graceful leave complete\n");
     await until<{ Node: string }[]>(server(), "/v1/catalog/nodes", (nodes) => nodes.every(({ Node }) => Node !== "ours"));

@@ -23,9 +23,12 @@ const extendedErrors: Readonly<Record<string, string>> = { "15 0003": "stale", "
 
 interface Setup {
   readonly client?: object;
+  readonly server?: object;
   /** Turns ACLs on at the server, and gives the client a token for DNS. */
   readonly token?: { readonly lifetime?: number };
 }
+
+const federated = { server: { ports: { serf_wan: 8302 } } };
 
 /** One server and a client agent. The service "web" has two instances, and "db" has one. */
 class Cluster {
@@ -61,12 +64,22 @@ class Cluster {
         this.server = server as ServerContext;
       },
     };
-    await startAgent(this.serverHost, { bootstrap: true, acl }, { plugins: [aclPlugin, observer] });
+    await startAgent(this.serverHost, { bootstrap: true, acl, ...this.#setup.server }, { plugins: [aclPlugin, observer] });
   }
 
   startClient(host: SimHost, settings: object = {}): Promise<Agent> {
     const own = { server: false, client_addr: host.address, retry_join: [this.serverHost.address], ...settings };
     return startAgent(host, own, { plugins: [dnsPlugin] });
+  }
+
+  /** Starts the only server of dc2, where "web" has one instance. Needs the setup `federated`. */
+  async startRemoteServer(): Promise<SimHost> {
+    const host = this.world.host("remote");
+    const settings = { ...federated.server, datacenter: "dc2", bootstrap: true, retry_join_wan: [this.serverHost.address] };
+    const agent = await startAgent(host, settings);
+    await eventually(this.world, () => agent.store.write(register("r1", { id: "web", service: "web" }, "10.8.0.1")));
+    await sleep(this.world, 5000);
+    return host;
   }
 
   async #createToken(lifetime: number | undefined): Promise<void> {
@@ -299,6 +312,26 @@ describe("DNS at a client agent without servers", () => {
       assert.equal(await cluster.ask("web.service"), "SERVFAIL");
     });
 
+  scenario("answers for a service of another datacenter, and for its nodes", federated, async (cluster) => {
+    await cluster.startRemoteServer();
+    assert.equal(await cluster.ask("web.service.dc2", "SRV"), "r1.node.dc2.consul");
+    await cluster.killServer();
+    for (const name of ["web.service.dc2", "r1.node.dc2"]) assert.equal(await cluster.ask(name), "10.8.0.1 stale");
+    for (const name of ["web.service", "r1.node"]) assert.equal(await cluster.ask(name), "SERVFAIL");
+  });
+
+  scenario("answers for instances whose address is a host name", {}, async (cluster) => {
+    const hosts = { outside: "db.example.com", inside: "db.service.consul", unknown: "n2.node.consul" };
+    for (const [service, host] of Object.entries(hosts)) {
+      await cluster.write(register(service, { id: service, service }, host));
+      await cluster.ask(`${service}.service`);
+    }
+    await cluster.killServer();
+    assert.equal(await cluster.ask("outside.service"), "db.example.com stale");
+    assert.equal(await cluster.ask("inside.service"), "10.9.0.3 db.service.consul stale");
+    assert.equal(await cluster.ask("unknown.service"), "n2.node.consul stale");
+  });
+
   scenario("does not make other reads stale", {}, async (cluster) => {
     await cluster.ask("web.service");
     await cluster.killServer();
@@ -307,6 +340,36 @@ describe("DNS at a client agent without servers", () => {
     await assert.rejects(
       cluster.client.store.readShared({ key: "", query, options: { consistency: "stale" }, render: () => ({}) }),
     );
+  });
+});
+
+describe("DNS at a client agent whose servers cannot reach another datacenter", () => {
+  scenario("gives stale answers for that datacenter until it is back", federated, async (cluster) => {
+    const remote = await cluster.startRemoteServer();
+    await cluster.ask("web.service.dc2");
+    remote.pause();
+    for (const wait of [0, minute]) {
+      await sleep(cluster.world, wait);
+      assert.equal(await cluster.ask("web.service.dc2"), "10.8.0.1 stale");
+    }
+    assert.equal(await cluster.ask("db.service.dc2"), "SERVFAIL");
+    remote.resume();
+    await sleep(cluster.world, minute);
+    assert.equal(await cluster.ask("web.service.dc2"), "10.8.0.1");
+  });
+
+  const withLists = { ...federated, client: { use_streaming_backend: false } };
+  scenario("gives fresh answers for its own datacenter", withLists, async (cluster) => {
+    const remote = await cluster.startRemoteServer();
+    await cluster.ask("web.service");
+    remote.pause();
+    const slow = cluster.ask("web.service.dc2");
+    // These arrive around the moment at which the slow query stops waiting.
+    const answers = Array.from({ length: 100 }, (_, at) =>
+      sleep(cluster.world, 1495 + at / 10).then(() => cluster.ask("web.service")),
+    );
+    assert.deepEqual(new Set(await Promise.all(answers)), new Set([fresh]));
+    await slow;
   });
 });
 

@@ -220,6 +220,12 @@ export function isOutage(error: unknown): boolean {
   return outageCodes.includes(error.code) || error.message === noKnownServers || error.message.startsWith(dialPrefix);
 }
 
+/** Whether a server has answered that it reaches no server of the datacenter that was asked. */
+export function isRemoteOutage(error: unknown): boolean {
+  if (!(error instanceof AgentError)) return false;
+  return error.message.endsWith("Remote DC has no server currently reachable") || error.message.includes(dialPrefix);
+}
+
 export function noServers(): AgentError {
   return rejected(noKnownServers);
 }

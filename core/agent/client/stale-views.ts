@@ -29,7 +29,7 @@ import type { Millis } from "../../types/ids.ts";
 import { sameData } from "../../types/same.ts";
 import type { Steps } from "../../types/steps.ts";
 import { hasExpired } from "../acl/callers.ts";
-import { isOutage, noServers } from "./calls.ts";
+import { isOutage, isRemoteOutage, noServers } from "./calls.ts";
 import { MaterializedView, unsizedBytesPerInstance, type ViewMemory } from "./materialized-view.ts";
 
 type Request = SharedRead<QueryKind, object>;
@@ -117,19 +117,28 @@ export class StaleViews {
       if (this.#servers === "lost") return Promise.reject(noServers());
     }
     this.#track(request.options.token ?? "");
+    // If another datacenter does not answer, the servers of this one may be well.
+    const isLocal = this.#remote(request.options.datacenter) === "";
     return new Promise((resolve, reject) => {
       const answersStale = (): boolean => {
-        this.suspect();
-        // Only a probe ends this state, and none starts if the last token is gone meanwhile.
-        if (this.#isProbing && this.#servers === "answering") this.#servers = "late";
         const stale = this.#answer(request);
         stale?.then(resolve, reject);
         return stale !== undefined;
       };
-      const timer = this.#options.clock.after(responseTimeout, answersStale);
+      const onOutage = (): boolean => {
+        this.suspect();
+        // Only a probe ends this state, and none starts if the last token is gone meanwhile.
+        if (isLocal && this.#isProbing && this.#servers === "answering") this.#servers = "late";
+        return answersStale();
+      };
+      const onError = (error: unknown): void => {
+        const isAnswered = isOutage(error) ? onOutage() : isRemoteOutage(error) && answersStale();
+        if (!isAnswered) reject(error);
+      };
+      const timer = this.#options.clock.after(responseTimeout, onOutage);
       ask()
         .finally(() => timer.cancel())
-        .then(resolve, (error: unknown) => (isOutage(error) && answersStale()) || reject(error));
+        .then(resolve, onError);
     });
   }
 
