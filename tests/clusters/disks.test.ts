@@ -166,6 +166,7 @@ describe("a server whose disk is full", () => {
     assert.match(refused.body, /^No cluster leader, and this server cannot write to its disk: .*no space left on device/);
     await answered(first.ports.http, "/v1/operator/autopilot/health", ({ body }) => body.split("WriteFailure").length === 4);
     const doctor = await run(consulPath, ["doctor", `-http-addr=127.0.0.1:${first.ports.http}`]);
+    assert.doesNotMatch(doctor.stdout, /peers\.json/);
     for (const { name, agent } of group.servers) {
       assert.match(doctor.stdout, new RegExp(`The server ${name} cannot write`));
       assert.doesNotMatch(agent.output, /entering candidate state/);

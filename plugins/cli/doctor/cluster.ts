@@ -71,11 +71,16 @@ async function quorum(agent: AgentReader, report: Report): Promise<void> {
     .join("");
   const count = `${health.votersAlive} of ${health.voters} voters are alive, and the quorum is ${health.quorum}.${causes}`;
   const restart = "Start the failed servers again. If a majority is lost for good, recover with peers.json or from a snapshot.";
+  const explain = "Enough voters seem to run. Look in their logs for errors of disks, networks and addresses.";
   const replace = "Start the missing server again, or add a new one. Keep an odd number of at least three.";
   if (health.state === "leaderless" && health.voters === 0)
     report.critical("quorum", "The cluster has never had a leader.", "Start and join as many servers as -bootstrap-expect says.");
   else if (health.state === "leaderless")
-    report.critical("quorum", `The cluster has no leader, so writes fail. ${count}`, restart);
+    report.critical(
+      "quorum",
+      `The cluster has no leader, so writes fail. ${count}`,
+      health.votersAlive < health.quorum ? restart : explain,
+    );
   else if (health.state === "noQuorum") report.critical("quorum", `The agent reaches too few servers. ${count}`, restart);
   else if (health.state === "atRisk") report.critical("quorum", `The cluster cannot lose another server. ${count}`, replace);
   else if (health.state === "degraded") report.warning("quorum", `A server is not healthy. ${count}`, replace);
