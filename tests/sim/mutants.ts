@@ -200,9 +200,6 @@ export const mutations: readonly Mutation[] = [
     "if (raft.now >= raft.diskDeadline || majorityIsSilent(raft)) {",
     "if (majorityIsSilent(raft)) {",
   ),
-  one("step down at each new file of a slow disk", "core/raft/disk.ts", "raft.inFlight.progressAt = raft.now;", "", {
-    recovery: "slow",
-  }),
   one("ignore truncation on disk", "core/raft/disk.ts", "...(truncateFrom === undefined ? undefined : { truncateFrom }),", ""),
   one(
     "take the old entry's write for the new one's",

@@ -216,6 +216,8 @@ export function drawFaults(random: Random, wanted?: Profile): Faults {
       applyBytesMax: either() ? 1 : 100_000,
       uncommittedBytesMax: either() ? 500 : 100_000,
       snapshotThreshold: brittle || either() ? 8 + below(random, brittle ? 12 : 40) : 16_384,
+      // So little that a server that cannot write soon drops entries from its memory.
+      ...(brittle && small && { snapshotBytesThreshold: 400 }),
       trailingEntries: either() ? 0 : below(random, 20),
       // So little that even followers without any trouble need snapshots.
       trailingBytesMax: small ? 200 : 100_000,
