@@ -9,7 +9,8 @@ import { RunningAgent } from "../support/program.ts";
 import { needsTurnMeter, TurnMeter } from "../support/turn-meter.ts";
 
 const members = 10_000;
-const turnMax = 100;
+/** A share of the CPU time of the whole work, so that the speed of the machine does not matter. */
+const turnShareMax = 0.1;
 /** A turn that is too long must be so each time: garbage collection may hit any of them. */
 const attemptsMax = 3;
 
@@ -41,14 +42,15 @@ describe("no turn of the event loop is long", needsTurnMeter, () => {
   after(() => agent?.stop());
 
   it(`while ${members} members join together, and the agent tells another member of them`, async () => {
-    const turns: number[] = [];
+    const shares: number[] = [];
     do {
       await agent?.stop();
       const meter = await TurnMeter.create();
       agent = await RunningAgent.start({ args: ["-dev", "-log-level=info"], env: meter.env });
-      turns.push(await meter.longest(() => join(agent, "first").then(() => join(agent, "second"))));
-    } while (Math.min(...turns) > turnMax && turns.length < attemptsMax);
-    console.log(`MEASURED: longest turn while a pool grows to ${2 * members} members: ${Math.min(...turns)} ms`);
-    assert.ok(Math.min(...turns) <= turnMax, `turns of ${turns.join(", ")} ms each time`);
+      const { longest, total } = await meter.measure(() => join(agent, "first").then(() => join(agent, "second")));
+      console.log(`MEASURED: longest turn while a pool grows to ${2 * members} members: ${longest} of ${total} ms`);
+      shares.push(longest / total);
+    } while (Math.min(...shares) > turnShareMax && shares.length < attemptsMax);
+    assert.ok(Math.min(...shares) <= turnShareMax, `the longest turn took ${shares.join(", ")} of the CPU time`);
   });
 });

@@ -37,6 +37,7 @@ interface Event {
 const intended: readonly (readonly [RegExp, string])[] = [
   [/^c\/.*\.Node\.Meta/, "an agent describes its node by itself, which other recordings are about"],
   [/^[po]\/consul\./, "and a server its service"],
+  [/^c\/web-sidecar-proxy\.Checks\.\d+\.Output$/, "whether a sidecar's check has run yet depends on the time"],
 ];
 
 /** The recorded side of a stream. */

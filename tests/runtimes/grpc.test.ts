@@ -94,7 +94,7 @@ describe("gRPC on the server port", () => {
     assert.equal(await client.status(blocking), "2 ACL not found");
   });
 
-  it("follows a service in another datacenter, until that restores an older state", async (test) => {
+  it("follows a service in another datacenter, also when that restores an older state", async (test) => {
     const { server, client } = await started(test, { acl: { enabled: false } });
     const [{ Addr, Port }] = await ask(server, "GET", "/v1/agent/members?wan=1");
     const other = await createAgent({ config: { datacenter: "dc2", retry_join_wan: [`${Addr}:${Port}`] } });
@@ -115,7 +115,7 @@ describe("gRPC on the server port", () => {
     const index = (await other.fetch("/v1/health/service/web")).headers.get("X-Consul-Index");
     assert.equal(viewOf(subscription.events()).index, Number(index));
     await other.fetch("/v1/snapshot", { method: "PUT", body: saved });
-    assert.match(await subscription.status(), /^10 /);
+    await subscription.shows("n/a");
   });
 
   it("carries a client agent's request for another leader", async (test) => {

@@ -19,7 +19,7 @@ const script = `
   // The first number is the time for which the thread has run, in nanoseconds.
   const thread = openSync("/proc/self/task/" + process.pid + "/schedstat", "r"), line = Buffer.alloc(100);
   const used = () => parseInt(line.latin1Slice(0, readSync(thread, line, 0, 100, 0))) / 1e6;
-  let measuring = false, worst = 0, begun = 0;
+  let measuring = false, worst = 0, begun = 0, start = 0;
   const tick = () => {
     const now = used();
     worst = Math.max(worst, now - begun);
@@ -27,14 +27,14 @@ const script = `
     if (measuring) setImmediate(tick);
   };
   const begin = () => {
-    begun = used();
+    start = begun = used();
     setImmediate(tick);
   };
   http.createServer((request, response) => {
-    const found = worst;
+    const found = { longest: Math.round(worst), total: Math.round(begun - start) };
     measuring = request.url === "/begin";
     worst = 0;
-    response.end(String(Math.round(found)));
+    response.end(JSON.stringify(found));
     if (measuring) begin();
   }).listen(Number(process.env.TURN_METER_PORT), "127.0.0.1").unref();
 `;
@@ -58,8 +58,8 @@ export class TurnMeter {
     };
   }
 
-  /** The longest turn during `act`, in milliseconds. */
-  async longest(act: () => Promise<void>): Promise<number> {
+  /** The longest turn during `act`, and all its turns together, in milliseconds. */
+  async measure(act: () => Promise<void>): Promise<{ readonly longest: number; readonly total: number }> {
     await this.#ask("/begin");
     try {
       await act();
@@ -67,7 +67,12 @@ export class TurnMeter {
       await this.#ask("/end");
       throw error;
     }
-    return Number(await this.#ask("/end"));
+    return JSON.parse(await this.#ask("/end"));
+  }
+
+  /** The longest turn during `act`, in milliseconds. */
+  async longest(act: () => Promise<void>): Promise<number> {
+    return (await this.measure(act)).longest;
   }
 
   #ask(path: string): Promise<string> {
