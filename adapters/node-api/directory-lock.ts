@@ -82,6 +82,12 @@ export async function lockDirectory(path: string, { clock, fileSystem, onTakenOv
   };
 }
 
+/** Rejects like {@link lockDirectory} if a living process holds the lock. Changes nothing. */
+export async function requireUnlocked(path: string, fileSystem: FileSystem): Promise<void> {
+  const holder = await readHolder(fileSystem, path);
+  if (holder !== undefined && (await isAlive(holder.trim(), path))) throw inUse(path, pidOf(holder));
+}
+
 async function take(path: string, self: string, { clock, fileSystem, onTakenOver }: LockOptions): Promise<void> {
   const wait = (time: Millis): Promise<void> => new Promise((resolve) => void clock.after(time, resolve));
   let waits = 0;

@@ -204,11 +204,13 @@ function create(path: string, content: Bytes, mode: number): Promise<void> {
  * one.
  */
 async function rename(from: string, to: string): Promise<void> {
-  const file = await fs().promises.open(from, "r+");
-  try {
-    await file.sync();
-  } finally {
-    await file.close();
+  if ((await stat(from))?.kind !== "directory") {
+    const file = await fs().promises.open(from, "r+");
+    try {
+      await file.sync();
+    } finally {
+      await file.close();
+    }
   }
   await fs().promises.rename(from, to);
   await syncName(to);

@@ -32,7 +32,7 @@ import {
 import { NodeFileStore } from "./files.ts";
 import { Shortages } from "./shortage.ts";
 
-const lockName = "proconsul.lock";
+export const lockName = "proconsul.lock";
 
 export interface OpenStorageOptions {
   /** Created if it is missing. Undefined: everything is kept in memory. */

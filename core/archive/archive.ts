@@ -54,7 +54,7 @@ export interface ArchivesOptions {
     /** The metadata of an answer that reflects the state at `index`. */
     meta(index: LogIndex): ReadMeta;
   };
-  readonly raft: { readonly term: Term; servers(): readonly RaftServer[] };
+  readonly raft: { readonly term: Term; readonly appliedIndex: LogIndex; servers(): readonly RaftServer[] };
   readonly clock: Clock;
   readonly crypto: Crypto;
   readonly logger: Logger;
@@ -100,7 +100,7 @@ export class Archives {
       if (!stale) await store.read<"kvGet">({ kind: "kvGet", key: "" }, { consistency: "consistent" });
       // There is no `await` between the two snapshots, so they hold the same state and produce the
       // same bytes.
-      const index = catalog.lastIndex;
+      const [index, logIndex] = [catalog.lastIndex, raft.appliedIndex];
       if (stale && catalog.isNew) throw new AgentError("storage-failed", { message: nothingToSave });
       taken.push(catalog.snapshot("operator"));
       taken.push(catalog.snapshot("operator"));
@@ -109,7 +109,7 @@ export class Archives {
       const { size, sha256 } = await this.#measure(measured);
       const { term } = raft;
       const id = `${term}-${index}-${wall}`;
-      const archiveMeta = { version: 1, id, index, term, servers: raft.servers(), size, release: proconsulVersion };
+      const archiveMeta = { version: 1, id, index, logIndex, term, servers: raft.servers(), size, release: proconsulVersion };
       return {
         meta: stale ? store.meta(index) : { index, knownLeader: true, lastContact: 0 },
         content: writeArchive(crypto, archiveMeta, sha256, wall / 1000, this.#inTurns(content)),

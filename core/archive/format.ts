@@ -34,6 +34,13 @@ export interface ArchiveMeta {
   readonly size: number;
   /** The release of Proconsul that wrote the archive. Absent if Consul wrote it. */
   readonly release?: string;
+  /** The last entry of Proconsul's log in the state. After a restore, `index` is higher. */
+  readonly logIndex?: number;
+  /**
+   * The term of the cluster's last leader, and its commit index when it had stepped down. Only
+   * `consul migrate save` writes it.
+   */
+  readonly lastCommit?: { readonly term: number; readonly index: number };
 }
 
 /**
@@ -198,7 +205,14 @@ async function readWhole(reader: TarReader, entry: TarEntry, bytesMax: number): 
 }
 
 function formatMeta(meta: ArchiveMeta): string {
-  return `${JSON.stringify({ ...raftMeta(meta), Proconsul: meta.release })}\n`;
+  const { release, logIndex, lastCommit } = meta;
+  const additions = {
+    Proconsul: release,
+    LogIndex: logIndex,
+    LastCommitTerm: lastCommit?.term,
+    LastCommitIndex: lastCommit?.index,
+  };
+  return `${JSON.stringify({ ...raftMeta(meta), ...additions })}\n`;
 }
 
 /** The fields by which Consul's Raft library describes a snapshot. */
@@ -249,6 +263,8 @@ function parseMeta(json: Bytes): ArchiveMeta {
     })),
     size: whole("Size"),
     ...(typeof fields["Proconsul"] === "string" && { release: fields["Proconsul"] }),
+    ...(whole("LogIndex") > 0 && { logIndex: whole("LogIndex") }),
+    ...(whole("LastCommitIndex") > 0 && { lastCommit: { term: whole("LastCommitTerm"), index: whole("LastCommitIndex") } }),
   };
 }
 

@@ -63,10 +63,11 @@ const caTypes: ReadonlySet<number> = new Set([recordType.caRoot, recordType.caKe
 const decodedTypes: ReadonlySet<number> = new Set([...Object.values(recordType), ...aclTables.keys()]);
 /**
  * Consul's own bookkeeping: the index of leaf certificates, chunks of unfinished writes, federation
- * states, system metadata, virtual IPs, and names by kind. Only transparent proxies use virtual
- * IPs, and those are named.
+ * states, system metadata, virtual IPs, and names by kind. A transparent proxy cannot work without
+ * virtual IPs, so they count as lost if there is one.
  */
 const internalTypes: ReadonlySet<number> = new Set([21, 29, 30, 31, 32, 33, 34]);
+const virtualIpType = 32;
 const legacyTokens = "legacy ACL tokens";
 const leftOutTypes: ReadonlyMap<number, string> = new Map([
   [4, legacyTokens],
@@ -91,6 +92,8 @@ export interface StateSummary {
   readonly firstRows: readonly Row[];
   /** The names of what Proconsul cannot honour, such as "peerings", with the number of records. */
   readonly dropped: ReadonlyMap<string, number>;
+  /** How many services have a virtual IP. Consul gives one to every service in the mesh. */
+  readonly virtualIps: number;
 }
 
 /** The first bytes of the state: a msgpack map with the single key LastIndex. */
@@ -109,6 +112,7 @@ export async function scanState(source: ByteSource): Promise<StateSummary> {
   const reader = new RecordReader(source);
   let lastIndex = await reader.head();
   let kvIndex = 0;
+  let virtualIps = 0;
   const indexes = new Map<Topic, LogIndex>();
   const keep = budget(summaryBytesMax);
   const raise = (topic: Topic, index: LogIndex): void => {
@@ -125,6 +129,7 @@ export async function scanState(source: ByteSource): Promise<StateSummary> {
   const examine = (type: number, value: Value): true => {
     const { rows = [], lost } = translate(type, value);
     if (lost !== undefined) leave(lost);
+    if (type === virtualIpType) virtualIps++;
     if (caTypes.has(type)) authority.add(type, keep(value));
     for (const row of rows) {
       const index = (row[1] as { readonly modifyIndex?: LogIndex } | null)?.modifyIndex ?? 0;
@@ -150,7 +155,7 @@ export async function scanState(source: ByteSource): Promise<StateSummary> {
     raise(topics.ca, ca.modifyIndex);
     lastIndex = Math.max(lastIndex, ca.modifyIndex);
   }
-  return { lastIndex, kvIndex, indexes, firstRows, dropped };
+  return { lastIndex, kvIndex, indexes, firstRows, dropped, virtualIps };
 }
 
 /**

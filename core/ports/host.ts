@@ -43,6 +43,7 @@ export interface Host {
   removeFile(path: string): Promise<void>;
   /**
    * Replaces the file at `to` atomically and durably. The content of `from` is on disk before that.
+   * A directory is renamed as it is, and replaces nothing that has content.
    */
   renameFile(from: string, to: string): Promise<void>;
   /** Undefined when nothing exists at `path`. Follows links. */

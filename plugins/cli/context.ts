@@ -10,9 +10,10 @@ import type { Host } from "../../core/ports/host.ts";
 import type { HttpClient, HttpServer } from "../../core/ports/http.ts";
 import type { ProcessRunner } from "../../core/ports/process-runner.ts";
 import type { Random } from "../../core/ports/random.ts";
-import type { Storage } from "../../core/ports/storage.ts";
+import type { LogEntry, Storage } from "../../core/ports/storage.ts";
 import type { Streams, Tls } from "../../core/ports/streams.ts";
 import type { Logger, LogLevel } from "../../core/ports/telemetry.ts";
+import type { Bytes } from "../../core/types/bytes.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import type { DiscoveryProvider } from "../auto-join/extension.ts";
 import type { FlagOccurrence } from "./flags.ts";
@@ -39,6 +40,8 @@ export interface CliContext {
   readonly certificates?: Certificates;
   /** For `consul rendezvous`. Warnings go to standard error. */
   readonly openStorage?: (dataDirectory: string) => Promise<Storage>;
+  /** For `consul migrate in` and `back`, which fail with an error without it. */
+  readonly dataFiles?: () => Promise<DataFiles>;
   /**
    * Loads the configuration, runs an agent until it stops, and resolves with the exit code. The
    * agent's code is imported only here, so that other commands start quickly. Rejects with
@@ -51,6 +54,20 @@ export interface CliContext {
   readonly builtInPlugins?: () => Promise<readonly AnyPlugin[]>;
   /** Imports plugins and lets them read their sections. Rejects with `config-invalid`. */
   readonly checkPlugins?: (plugins: readonly PluginEntry[]) => Promise<void>;
+}
+
+/** Access to the data directory of a stopped server, beyond what `Host` offers. */
+export interface DataFiles {
+  /** Keeps Proconsul out. Rejects if it runs there. A dry run only checks, and writes nothing. */
+  lock(dataDirectory: string, options: { readonly isDryRun: boolean }): Promise<{ release(): Promise<void> }>;
+  /** The ID of a process that has locked the file with flock(2), if the system shows one. */
+  lockHolder(path: string): Promise<string | undefined>;
+  /** Whether the file is known to belong to another user. */
+  isForeign(path: string): Promise<boolean>;
+  /** Returns fewer bytes at the end of the file. */
+  readPart(path: string, at: number, length: number): Promise<Bytes>;
+  /** The entries in Proconsul's folder `wal`. Changes nothing. Rejects with `wal-corrupt`. */
+  readLog(path: string): Promise<readonly LogEntry[]>;
 }
 
 interface ProxyPorts {

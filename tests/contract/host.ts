@@ -42,6 +42,8 @@ export function hostContract(subject: Subject<"host">, folder: string): void {
       assert.equal(await host.stat(path("deep/b")), undefined);
       await host.removeFile(path("deep/B"));
       assert.equal(await host.stat(path("deep/B")), undefined);
+      await host.renameFile(path("deep/er"), path("deep/est"));
+      assert.deepEqual(await host.readDirectory(path("deep")), ["est"]);
     });
 
     claim(subject, "a file is created only under a free name, and never through a link", async () => {

@@ -3,8 +3,10 @@
  * docs/guides/moving.md. All the while, an application at a real client agent counts under CAS,
  * tries to take a lock that is held, and resolves a service.
  */
+import { spawn } from "node:child_process";
+import { generateKeyPairSync } from "node:crypto";
 import { Resolver } from "node:dns/promises";
-import { mkdirSync, renameSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
@@ -21,8 +23,10 @@ if (skip !== false) console.log(`SKIPPED: ${skip}`);
 const network = `${(await ownPortRange()).network}.12`;
 const folder = temporaryFolder();
 const names = ["s1", "s2", "s3"];
-const settings = `disable_update_check = true  connect { enabled = true }  performance { raft_multiplier = 1 }
-  acl { enabled = true  default_policy = "deny"  tokens { master = "root"  agent = "root"  default = "root" } }`;
+const [firstKey, laterKey] = ["a", "b"].map((letter) => btoa(letter.repeat(32)));
+const settings = `encrypt = "${firstKey}"  disable_update_check = true  connect { enabled = true }  performance { raft_multiplier = 1 }
+  acl { enabled = true  default_policy = "deny"  enable_token_persistence = true
+  tokens { master = "root"  agent = "root"  default = "root" } }`;
 
 function start(command: string, name: string, at: number, args: readonly string[]): Promise<RunningAgent> {
   const joins = names.map((_, server) => `-retry-join=${network}.${server + 1}`);
@@ -30,23 +34,38 @@ function start(command: string, name: string, at: number, args: readonly string[
   return RunningAgent.start({ command, address: `${network}.${at}`, args: [...common, ...args], ready: /agent running/ });
 }
 
-const startServers = (command: string, ...args: string[]) =>
-  Promise.all(names.map((name, at) => start(command, name, at + 1, ["-server", "-bootstrap-expect=3", ...args])));
+const startServer = (command: string, name: string, at: number) => start(command, name, at, ["-server", "-bootstrap-expect=3"]);
+/** `places` maps the name of each server to the last number of its address. */
+const startServers = (command: string, places: Readonly<Record<string, number>>) =>
+  Promise.all(Object.entries(places).map(([name, at]) => startServer(command, name, at)));
+const firstPlaces = { s1: 1, s2: 2, s3: 3 };
+/** Meanwhile, s3 has been replaced by s4, and s2 has got another address. */
+const laterPlaces = { s1: 1, s2: 5, s4: 4 };
 
-/** Steps 1 to 3: takes the quorum away, saves the last leader's state, and stops that server. */
-async function stopAndSave(command: string, servers: readonly RunningAgent[], file: string, keptAs: string): Promise<void> {
+const migrate = (verb: string, name: string, file: string, ...flags: string[]) =>
+  run(consulPath, ["migrate", verb, `-data-dir=${join(folder, name)}`, ...flags, join(folder, file)]);
+
+async function migrateAll(verb: string, places: object, file: string): Promise<void> {
+  for (const { code, stderr } of await Promise.all(Object.keys(places).map((name) => migrate(verb, name, file))))
+    assert.equal(code, 0, stderr);
+}
+
+async function terminate(server: RunningAgent): Promise<void> {
+  server.signal("SIGTERM");
+  await server.ended();
+}
+
+/** Takes the quorum away while `consul migrate save` watches the leader, then stops that too. */
+async function stopAndSave(servers: readonly RunningAgent[], file: string): Promise<void> {
   const address = (await servers[0]?.json("/v1/status/leader")) as string;
   const leader = servers.find((server) => address.startsWith(`${server.address}:`)) as RunningAgent;
-  const terminate = (server: RunningAgent) => {
-    server.signal("SIGTERM");
-    return server.ended();
-  };
-  await Promise.all(servers.filter((server) => server !== leader).map(terminate));
-  const saved = await run(command, ["snapshot", "save", "-stale", `-http-addr=${leader.address}:8500`, file]);
-  assert.equal(saved.code, 0, saved.stderr);
-  await leader.said(/failed to contact quorum of nodes, stepping down/);
+  const others = servers.filter((server) => server !== leader);
+  const args = ["migrate", "save", `-http-addr=${leader.address}:8500`, join(folder, file)];
+  const saving = new RunningAgent(spawn(consulPath, args), leader.ports);
+  await Promise.race([saving.said(/Stop all other servers now/), saving.ended()]);
+  await Promise.all(others.map(terminate));
+  assert.equal((await saving.ended()).code, 0, saving.output);
   await terminate(leader);
-  for (const name of names) renameSync(join(folder, name, "raft"), join(folder, name, keptAs));
 }
 
 /** Errors are allowed. An answer that is wrong goes into `wrong`. */
@@ -106,6 +125,7 @@ describe("the servers of a Consul cluster under load", { skip }, () => {
   let servers: readonly RunningAgent[] = [];
   let client: RunningAgent;
   let application: Application;
+  let startApplication: () => Application;
   const compared = [
     ...["/v1/kv/app/lock", "/v1/session/list", "/v1/catalog/service/db", "/v1/health/node/ext", "/v1/query"],
     ...["/v1/acl/roles", "/v1/config/service-defaults/db", "/v1/connect/ca/roots", "/v1/operator/autopilot/configuration"],
@@ -144,7 +164,7 @@ describe("the servers of a Consul cluster under load", { skip }, () => {
   }
 
   before(async () => {
-    [servers, client] = await Promise.all([startServers(consul), start(consul, "app", 9, [])]);
+    [servers, client] = await Promise.all([startServers(consul, firstPlaces), start(consul, "app", 9, [])]);
     await put("/v1/kv/app/counter", 0);
     await put("/v1/agent/service/register", { Name: "web", Port: 80, Check: { TTL: "1h", Status: "passing" } });
     const Check = { Name: "c", Status: "passing", Definition: { HTTP: "http://x", Interval: "5s" } };
@@ -171,7 +191,8 @@ describe("the servers of a Consul cluster under load", { skip }, () => {
     await insist(nodes, ({ length }) => length === 5);
     await get("/v1/agent/connect/ca/leaf/first");
     original = await state();
-    application = new Application(client, contender.ID, token.SecretID);
+    startApplication = () => new Application(client, contender.ID, token.SecretID);
+    application = startApplication();
     await application.progresses();
   });
   after(async () => {
@@ -187,34 +208,86 @@ describe("the servers of a Consul cluster under load", { skip }, () => {
     assert.equal(code, 0);
   });
 
+  it("are not prepared while they run, even with -force", async () => {
+    assert.equal((await client.consul(["snapshot", "save", join(folder, "early.snap")])).code, 0);
+    assert.match(
+      (await migrate("in", "s1", "early.snap", "-force")).stderr,
+      new RegExp(`in use by process ${servers[0]?.pid}\\b`),
+    );
+    assert.match((await client.consul(["migrate", "save", join(folder, "none.snap")])).stderr, /is not the leader/);
+    await application.progresses();
+  });
+
   it("move to Proconsul: nothing acknowledged is lost, and no answer is wrong", async () => {
-    const file = join(folder, "moving.snap");
-    await stopAndSave(consul, servers, file, "raft.consul");
-    await assert.rejects(start(consulPath, "s1", 1, ["-server"]), /earlier log in raft\.consul/);
-    servers = await startServers(consulPath, `-restore=${file}`);
+    await stopAndSave(servers, "moving.snap");
+    const early = await Promise.all(names.map((name) => migrate("in", name, "early.snap", "-dry-run")));
+    assert.ok(early.filter(({ stderr }) => /not the cluster's last state/.test(stderr)).length >= 2, "a majority refuses it");
+    await migrateAll("in", firstPlaces, "moving.snap");
+    servers = await startServers(consulPath, firstPlaces);
     await expectUndisturbed("there");
   });
 
-  it("move back in the same way", async () => {
-    const file = join(folder, "back.snap");
-    await stopAndSave(consulPath, servers, file, "raft.proconsul");
-    for (const { code, stderr } of await Promise.all(
-      names.map((name) => run(consulPath, ["migrate", "back", `-data-dir=${join(folder, name)}`, file])),
-    ))
-      assert.equal(code, 0, stderr);
-    servers = await startServers(consul);
+  it("move back after their members, addresses, gossip key, tokens and CA have changed, and after a restore", async () => {
+    await application.stop();
+    const [s1, s2, s3] = servers as [RunningAgent, RunningAgent, RunningAgent];
+    const votersAre = (...places: number[]) =>
+      insist(
+        async () =>
+          ((await get("/v1/operator/raft/configuration")) as { Servers: { Address: string; Voter: boolean }[] }).Servers,
+        (found) =>
+          `${found.map(({ Address, Voter }) => Voter && Address).sort()}` === `${places.map((at) => `${network}.${at}:8300`)}`,
+      );
+    await put("/v1/operator/autopilot/configuration", {
+      CleanupDeadServers: true,
+      LastContactThreshold: "2s",
+      MaxTrailingLogs: 250,
+      ServerStabilizationTime: "1s",
+    });
+    const s4 = await startServer(consulPath, "s4", 4);
+    await votersAre(1, 2, 3, 4);
+    await Promise.all([s3.consul(["leave"]), s3.ended()]);
+    await terminate(s2);
+    servers = [s1, await startServer(consulPath, "s2", 5), s4];
+    await votersAre(1, 4, 5);
+    for (const flag of [`-install=${laterKey}`, `-use=${laterKey}`, `-remove=${firstKey}`]) await s1.insist(["keyring", flag]);
+    const { SecretID } = await put("/v1/acl/token", { Policies: [{ Name: "global-management" }] });
+    await s4.insist(["acl", "set-agent-token", "default", SecretID]);
+    const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+    const PrivateKey = privateKey.export({ type: "sec1", format: "pem" });
+    await put("/v1/connect/ca/configuration", { Provider: "consul", Config: { PrivateKey } });
+    await s1.insist(["snapshot", "save", join(folder, "backup.snap")]);
+    await s1.insist(["snapshot", "restore", join(folder, "backup.snap")]);
+    original = await state();
+    application = startApplication();
+    await application.progresses();
+
+    await stopAndSave(servers, "back.snap");
+    assert.match((await migrate("back", "s1", "backup.snap")).stderr, /not the cluster's last state/);
+    await migrateAll("back", laterPlaces, "back.snap");
+    servers = await startServers(consul, laterPlaces);
     await expectUndisturbed("back");
+    await votersAre(1, 4, 5);
+    const self = await insist(
+      () => (servers[2] as RunningAgent).request("GET", "/v1/acl/token/self"),
+      ({ status }) => status === 200,
+    );
+    assert.equal(JSON.parse(self.body).SecretID, SecretID);
+  });
+
+  it("move to Proconsul a second time, and keep the logs of both earlier periods", async () => {
+    await stopAndSave(servers, "again.snap");
+    await migrateAll("in", laterPlaces, "again.snap");
+    const folders = readdirSync(join(folder, "s1")).filter((name) => name.startsWith("raft"));
+    assert.deepEqual(folders.sort(), ["raft", "raft.consul", "raft.consul.2", "raft.proconsul"]);
+    await assert.rejects(startServer(consul, "s1", 1), /raft\.db: is a directory/);
+    servers = await startServers(consulPath, laterPlaces);
+    await expectUndisturbed("again");
   });
 
   it("refuse the mistakes of a move back", async () => {
-    const back = (dataDir: string, file: string) =>
-      run(consulPath, ["migrate", "back", `-data-dir=${dataDir}`, join(folder, file)]);
-    assert.match((await back(join(folder, "s1"), "moving.snap")).stderr, /was saved by Consul/);
-    assert.match((await back(join(folder, "s1"), "back.snap")).stderr, /raft exists\. Stop the server/);
-    assert.match((await back(join(folder, "app"), "back.snap")).stderr, /is not among the servers/);
-    assert.match((await back(folder, "back.snap")).stderr, /is not the data directory of an agent/);
-    mkdirSync(join(folder, "forgotten"));
-    renameSync(join(folder, "s1/raft.proconsul"), join(folder, "forgotten/raft"));
-    await assert.rejects(start(consul, "forgotten", 8, ["-server"]), /raft\.db: is a directory/);
+    assert.match((await migrate("back", "s1", "moving.snap")).stderr, /was saved by Consul/);
+    assert.match((await migrate("back", "s1", "back.snap", "-dry-run")).stderr, /in use by process/);
+    assert.match((await migrate("back", "s3", "back.snap")).stderr, /is not among the servers/);
+    assert.match((await migrate("back", ".", "back.snap")).stderr, /is not the data directory of an agent/);
   });
 });

@@ -1,5 +1,6 @@
 /**
- * `consul agent -restore FILE`: a new cluster begins with the state of a snapshot.
+ * `consul agent -restore FILE`: a new cluster begins with the state of a snapshot. A data
+ * directory that `consul migrate in` has prepared has such a file, and needs no flag.
  *
  * No server answers from the catalog while it is new (`Catalog.isNew`), because every answer needs
  * the leader's word first. The first leader restores the file before it begins its other work. If
@@ -24,7 +25,7 @@ import type { Millis } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import type { Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
-import { isFirstStart, markAsProconsul } from "./raft/foreign-log.ts";
+import { isFirstStart, markAsProconsul, preparedSnapshot } from "./raft/foreign-log.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 import { readTimeout } from "./read-barrier.ts";
 
@@ -35,7 +36,7 @@ const digestLength = 12;
 
 export interface InitialRestoreOptions {
   readonly runtime: Pick<Runtime, "clock" | "crypto" | "compression" | "host" | "name">;
-  readonly config: Pick<AgentConfig, "restore" | "restorePartial" | "datacenter">;
+  readonly config: Pick<AgentConfig, "restore" | "restorePartial" | "datacenter" | "dataDir">;
   readonly files: FileStore;
   readonly logger: Logger;
   readonly catalog: Pick<Catalog, "isNew" | "restoringId">;
@@ -46,11 +47,16 @@ export interface InitialRestoreOptions {
 
 export class InitialRestore {
   readonly #options: InitialRestoreOptions;
+  /** The snapshot file, or "" for none. */
+  #file: string;
+  #isPartial: boolean;
   #isRestoring = false;
   #rejoinDeadline: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(options: InitialRestoreOptions) {
     this.#options = options;
+    this.#file = options.config.restore;
+    this.#isPartial = options.config.restorePartial;
   }
 
   /** False if {@link run} has certainly nothing to do. */
@@ -65,9 +71,14 @@ export class InitialRestore {
    */
   async prepare(): Promise<StringMap> {
     const { config, runtime, files, logger } = this.#options;
-    const isFirst = await isFirstStart(files, config.restore !== "");
-    if (config.restore === "") return {};
-    if (!isFirst)
+    const prepared = `${config.dataDir}/${preparedSnapshot}`;
+    // That file was compared with Consul's log, so it takes precedence over the flag. The command
+    // has also asked for -partial if that is needed.
+    if (config.dataDir !== undefined && (await runtime.host?.stat(prepared).catch(() => undefined)) !== undefined)
+      [this.#file, this.#isPartial] = [prepared, true];
+    const isFirst = await isFirstStart(files, this.#file !== "");
+    if (this.#file === "") return {};
+    if (!isFirst && config.restore !== "")
       logger.log(
         "warn",
         "-restore has no effect once the cluster has state. To begin again, stop all servers, and move their folder raft away",
@@ -77,7 +88,7 @@ export class InitialRestore {
       if (isFirst) {
         const archive = archiveIn(file.content, file.compression);
         const verified = await verifyArchive(runtime.crypto, archive);
-        requireRestorable(verified, config.restorePartial, "-restore-partial");
+        requireRestorable(verified, this.#isPartial, "-restore-partial");
         await checkRows(runtime.crypto, archive, verified);
         await markAsProconsul(files);
       }
@@ -85,7 +96,7 @@ export class InitialRestore {
     } catch (cause) {
       // The operator may delete the file once it is restored.
       if (!isFirst) return {};
-      throw new AgentError("config-invalid", { message: `-restore ${config.restore}: ${messageOf(cause)}`, cause });
+      throw new AgentError("config-invalid", { message: `-restore ${this.#file}: ${messageOf(cause)}`, cause });
     }
   }
 
@@ -104,10 +115,10 @@ export class InitialRestore {
     } else if (new Set(holders.map(({ tags }) => tags["restore"])).size > 1) {
       const files = holders.map(({ name, tags }) => `${name} has ${tags["restore"]}`).join(", ");
       throw new Error(`the servers have different files for -restore (by SHA-256, ${files}). Restart them with the same one`);
-    } else if (config.restore !== "") {
+    } else if (this.#file !== "") {
       const { content, compression } = await this.#read();
       // This server may lose its leadership meanwhile, and its successor may finish first.
-      await archives.restore(archiveIn(content, compression), { partial: config.restorePartial, onlyIfNew: true });
+      await archives.restore(archiveIn(content, compression), { partial: this.#isPartial, onlyIfNew: true });
     } else if (holders.length > 0 || catalog.restoringId !== undefined) {
       const holder = holders.find(({ status }) => status === "alive");
       if (holder !== undefined) await raft.transferLeadership(holder.tags["id"]);
@@ -132,10 +143,10 @@ export class InitialRestore {
   }
 
   async #read(): Promise<{ readonly content: Bytes; readonly compression: Compression }> {
-    const { runtime, config } = this.#options;
+    const { runtime } = this.#options;
     const { host, compression } = runtime;
     if (host === undefined || compression === undefined) throw new Error(`the runtime "${runtime.name}" cannot read files`);
-    if (((await host.stat(config.restore))?.size ?? 0) > archiveBytesMax) throw new Error(`it exceeds ${archiveBytesMax} bytes`);
-    return { content: await host.readFile(config.restore), compression };
+    if (((await host.stat(this.#file))?.size ?? 0) > archiveBytesMax) throw new Error(`it exceeds ${archiveBytesMax} bytes`);
+    return { content: await host.readFile(this.#file), compression };
   }
 }

@@ -1,18 +1,22 @@
 /**
  * `consul migrate`: moving a cluster from Consul to Proconsul, and back (docs/guides/moving.md).
  */
-import { archiveBytesMax, raftMeta, readArchive } from "../../../core/archive/format.ts";
-import { archiveIn, checkRows, verifyArchive } from "../../../core/archive/verify.ts";
-import { emptyBytes, text, toBase64, utf8 } from "../../../core/types/bytes.ts";
+import { consulPeersInfo, markAsProconsul, preparedSnapshot } from "../../../core/agent/server/raft/foreign-log.ts";
+import { type ArchiveMeta, archiveBytesMax, raftMeta, readArchive } from "../../../core/archive/format.ts";
+import { archiveIn, checkRows, listDropped, requireRestorable, verifyArchive } from "../../../core/archive/verify.ts";
+import { type Bytes, emptyBytes, toBase64, utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
-import { openApi } from "../api/api.ts";
-import { clientAndServerFlags } from "../client-flags.ts";
-import { CommandError, defineCommand, orFail, refuseArguments, say } from "../command.ts";
+import { type Api, openApi } from "../api/api.ts";
+import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
+import { type Call, CommandError, complain, defineCommand, orFail, refuseArguments, say } from "../command.ts";
 import type { CliContext } from "../context.ts";
-import { textFlag } from "../flags.ts";
+import { switchFlag, textFlag } from "../flags.ts";
 import { Crc64 } from "../migrate/crc64.ts";
-import { Inventory, report } from "../migrate/report.ts";
-import { fileArgument, ownerOnly, readSnapshotFile, verifySnapshot, warnOfLaterEntries } from "./snapshot.ts";
+import { type Move, moveDirectory, putFile } from "../migrate/directory.ts";
+import { namesIn } from "../migrate/logs.ts";
+import { Inventory, report, virtualIpsNote } from "../migrate/report.ts";
+import { awaitStepDown, leaderTerm, withLastCommit } from "../migrate/save.ts";
+import { fileArgument, ownerOnly, readSnapshotFile, replaceFile, verifySnapshot, warnOfLaterEntries } from "./snapshot.ts";
 
 const check = defineCommand({
   usage: "consul migrate check [options]",
@@ -30,91 +34,172 @@ not, and with 1 if the cluster cannot be read.`,
     refuseArguments(call.args);
     const api = await openApi(call);
     const failed = "Error reading the cluster";
-    const { body } = await orFail(
-      "Error fetching a snapshot, which needs acl:write if ACLs are on",
-      api.request({ method: "GET", path: "/v1/snapshot", responseBytesMax: archiveBytesMax }),
-    );
-    const archive = archiveIn(body, compression);
+    const archive = archiveIn(await fetchSnapshot(api), compression);
     const verified = await orFail(failed, verifyArchive(crypto, archive));
     const inventory = new Inventory();
     const refusal = await checkRows(crypto, archive, verified, (row) => inventory.add(row)).then(() => undefined, messageOf);
     const self = await orFail(failed, api.getJson("/v1/agent/self"));
     const members = await orFail(failed, api.getJson("/v1/agent/members"));
     const datacenters = await orFail(failed, api.getJson("/v1/catalog/datacenters"));
-    const dropped = verified.summary?.dropped ?? new Map();
-    const { lines, movesWhole } = report({ inventory, dropped, refusal, self, members, datacenters });
+    const { dropped = new Map(), virtualIps = 0 } = verified.summary ?? {};
+    const { lines, movesWhole } = report({ inventory, dropped, virtualIps, refusal, self, members, datacenters });
     say(context, lines.join("\n"));
     return movesWhole ? 0 : 2;
   },
 });
 
-const back = defineCommand({
-  usage: "consul migrate back -data-dir=DIR FILE",
+const save = defineCommand({
+  usage: "consul migrate save [options] FILE",
   description: `
-Prepares the data directory of a stopped server, so that Consul starts on it with the state of the snapshot in FILE. Run it on
-every server with the same file, as the user of the agent. Consul's servers must get the node IDs and addresses that the servers
-had when the file was saved.
+Saves the last state of a cluster of Consul or Proconsul, for "consul migrate in" or "consul migrate back". Run it at the leader
+while the cluster works. It saves a snapshot on trial, and then asks you to stop all other servers. When the leader has lost its
+majority, it saves the final snapshot.
 
-Unlike "consul snapshot restore", this leaves no moment in which Consul answers from an empty catalog.`,
-  examples: [{ purpose: "Go back to Consul", line: "consul migrate back -data-dir=/var/lib/consul back.snap" }],
-  flags: { "data-dir": textFlag("The server's data directory. Its folder raft must have been moved away.", "path") },
-  async run({ context, args, flags }) {
-    const { host, crypto, compression } = context;
-    const dataDir = flags["data-dir"];
-    if (!dataDir) throw new CommandError("Missing -data-dir, the data directory of the server");
-    const content = await readSnapshotFile(context, fileArgument(args));
-    const verified = await orFail("Error verifying snapshot", verifySnapshot(context, content));
-    if (verified.meta.release === undefined)
-      throw new CommandError(
-        "This snapshot was saved by Consul, or by an earlier release of Proconsul. It lacks what was written since. Save a new one",
-      );
-    await requirePrepared(context, dataDir, verified.meta.servers);
-    warnOfLaterEntries(context, verified);
-    // Consul's servers start without a term, so their first entries have the term 1. A snapshot of
-    // a higher term would look newer than those entries in an election.
-    const meta = { ...verified.meta, term: 1, id: `1-${verified.meta.index}-0` };
-    const folder = `${dataDir}/raft/snapshots/${meta.id}`;
-    const unpack = async (): Promise<void> => {
-      const crc = new Crc64();
-      await host.makeDirectory(folder);
-      await host.createFile(`${folder}/state.tmp`, emptyBytes, ownerOnly);
-      await readArchive(crypto, archiveIn(content, compression)(), {
-        onState: (piece) => host.appendFile(`${folder}/state.tmp`, crc.update(piece)),
-      });
-      await host.renameFile(`${folder}/state.tmp`, `${folder}/state.bin`);
-      await host.createFile(
-        `${folder}/meta.tmp`,
-        utf8(JSON.stringify({ ...raftMeta(meta), CRC: toBase64(crc.digest()) })),
-        ownerOnly,
-      );
-      await host.renameFile(`${folder}/meta.tmp`, `${folder}/meta.json`);
-    };
-    await orFail(`Error writing ${dataDir}/raft; remove that folder before you try again`, unpack());
-    const saved = new Date(Number(verified.meta.id.split("-")[2])).toUTCString();
-    say(context, `Prepared ${dataDir} for Consul, with the state of ${saved} (index ${meta.index}) and these servers:`);
-    for (const { id, address } of meta.servers) say(context, `  ${id}  ${address}`);
+That snapshot notes the last write that was acknowledged. Without the note, the writes that were still under way look like
+acknowledged ones, and the two commands refuse the snapshot. With ACLs it needs a token with acl:write and agent:read.`,
+  examples: [{ purpose: "Begin a move", line: "consul migrate save -http-addr=10.0.0.1:8500 moving.snap" }],
+  flags: clientFlags,
+  async run(call) {
+    const { context } = call;
+    const file = fileArgument(call.args);
+    const api = await openApi(call);
+    const term = await leaderTerm(api);
+    // A missing permission or a full disk must show before any server is stopped.
+    const trial = await replaceFile(context, file, await fetchSnapshot(api));
+    warnOfLaterEntries(context, trial);
+    const voters = trial.meta.servers.filter(({ voter }) => voter).length;
+    if (voters === 1) {
+      say(context, `Saved ${file} at index ${trial.meta.index}. This server is its own majority: stop it now, and any others.`);
+      return 0;
+    }
+    say(context, 'This server leads. Stop all other servers now, with SIGTERM and not with "consul leave". Waiting for that...');
+    const lastCommit = await awaitStepDown(context, api, term);
+    const content = await orFail(
+      "Error verifying snapshot",
+      withLastCommit(context, await fetchSnapshot(api, { stale: "" }), lastCommit),
+    );
+    const { meta } = await replaceFile(context, file, content);
+    say(context, `Saved ${file} at index ${meta.index}. Stop this server, too, and copy the file to all servers.`);
     return 0;
   },
 });
 
-export const commands = { check, back };
+const moveFlags = {
+  "data-dir": textFlag("The data directory of the stopped server.", "path"),
+  "dry-run": switchFlag("Make all checks and list the steps, but change nothing."),
+  force: switchFlag(
+    "Go on although the snapshot is older than this server's log, does not name this server, or cannot be compared with the log. The cluster then begins without the later writes.",
+  ),
+};
+const moveRules = `Run it on every server with the same file, as the user of the agent, before you start any of them. It deletes nothing, and
+can be repeated after an interruption.`;
 
-async function requirePrepared(
-  { host }: CliContext,
-  dataDir: string,
-  servers: readonly { readonly id: string }[],
-): Promise<void> {
-  const exists = async (name: string) =>
-    (await orFail("Error reading the data directory", host.stat(dataDir + name))) !== undefined;
-  if (!(await exists("/node-id")) && !(await exists("/serf")))
-    throw new CommandError(`${dataDir} is not the data directory of an agent: it has neither node-id nor serf`);
-  if (await exists("/raft"))
-    throw new CommandError(`${dataDir}/raft exists. Stop the server, and move that folder away, for example to raft.proconsul`);
-  // Without this file, the ID is in the server's configuration.
-  if (!(await exists("/node-id"))) return;
-  const id = text(await orFail("Error reading the node ID", host.readFile(`${dataDir}/node-id`))).trim();
-  if (!servers.some((server) => server.id === id))
-    throw new CommandError(
-      `The node ${id} of ${dataDir} is not among the servers in the snapshot. Use a snapshot of its cluster`,
+const moveIn = defineCommand({
+  usage: "consul migrate in -data-dir=DIR [options] FILE",
+  description: `
+Prepares the data directory of a stopped server of Consul, so that Proconsul starts on it with the state of the snapshot in FILE.
+It checks that Proconsul can restore the snapshot, and that Consul's log has no later write. Then it renames the folder raft to
+raft.consul, and puts a new one in its place. The agent needs no further flag.
+
+${moveRules}`,
+  examples: [
+    { purpose: "Check a server", line: "consul migrate in -dry-run -data-dir=/var/lib/consul moving.snap" },
+    { purpose: "Prepare it", line: "consul migrate in -data-dir=/var/lib/consul moving.snap" },
+  ],
+  flags: { ...moveFlags, partial: switchFlag("Leave behind what Proconsul does not keep, instead of refusing the snapshot.") },
+  async run(call) {
+    const { context, flags } = call;
+    const { host, crypto, compression } = context;
+    const content = await readSnapshotFile(context, fileArgument(call.args));
+    const archive = archiveIn(content, compression);
+    const verified = await orFail("Error verifying snapshot", verifyArchive(crypto, archive));
+    await orFail(
+      "Error verifying snapshot",
+      (async () => {
+        requireRestorable(verified, flags.partial, "-partial");
+        await checkRows(crypto, archive, verified);
+      })(),
     );
+    const { meta, summary } = verified;
+    if (summary?.dropped.size) complain(context, `Note: these are left behind: ${listDropped(summary)}`);
+    if (summary?.virtualIps) complain(context, `Note: left behind are ${virtualIpsNote(summary.virtualIps)}`);
+    const fill = async (folder: string): Promise<void> => {
+      const put = async (name: string, bytes: Bytes): Promise<void> => {
+        const path = folder + name.slice("raft".length);
+        await host.makeDirectory(path.slice(0, path.lastIndexOf("/")));
+        await putFile(host, path, bytes);
+      };
+      await put(preparedSnapshot, content);
+      await markAsProconsul({ put });
+    };
+    return move(call, { to: "Proconsul", snapshot: { content, meta }, fill });
+  },
+});
+
+const back = defineCommand({
+  usage: "consul migrate back -data-dir=DIR [options] FILE",
+  description: `
+Prepares the data directory of a stopped server of Proconsul, so that Consul starts on it with the state of the snapshot in FILE.
+It checks that Proconsul's log has no later write. Then it renames the folder raft to raft.proconsul, and puts a new one in its
+place. Unlike "consul snapshot restore", this leaves no moment in which Consul answers from an empty catalog.
+
+${moveRules}`,
+  examples: [{ purpose: "Go back to Consul", line: "consul migrate back -data-dir=/var/lib/consul back.snap" }],
+  flags: moveFlags,
+  async run(call) {
+    const { context } = call;
+    const content = await readSnapshotFile(context, fileArgument(call.args));
+    const verified = await orFail("Error verifying snapshot", verifySnapshot(context, content));
+    const { meta } = verified;
+    if (meta.release === undefined)
+      throw new CommandError(
+        "This snapshot was saved by Consul, or by an earlier release of Proconsul. It lacks what was written since. Save a new one",
+      );
+    warnOfLaterEntries(context, verified);
+    const fill = (folder: string) => writeForConsul(context, folder, content, meta);
+    const code = await move(call, { to: "Consul", snapshot: { content, meta }, fill });
+    const joinCodes = `${call.flags["data-dir"]}/join-codes`;
+    if ((await namesIn(context.host, joinCodes)).length > 0)
+      complain(context, `Note: this server has settings from a join code, in ${joinCodes}. Add them to Consul's configuration`);
+    return code;
+  },
+});
+
+export const commands = { check, save, in: moveIn, back };
+
+async function fetchSnapshot(api: Api, query: Readonly<Record<string, string>> = {}): Promise<Bytes> {
+  const request = api.request({ method: "GET", path: "/v1/snapshot", query, responseBytesMax: archiveBytesMax });
+  return (await orFail("Error fetching a snapshot, which needs acl:write if ACLs are on", request)).body;
+}
+
+async function move({ context, flags }: Call<typeof moveFlags>, what: Pick<Move, "to" | "snapshot" | "fill">): Promise<number> {
+  const { "data-dir": dataDir, "dry-run": isDryRun, force: isForced } = flags;
+  if (!dataDir) throw new CommandError("Missing -data-dir, the data directory of the server");
+  const isNew = await moveDirectory(context, { ...what, dataDir, isDryRun, isForced });
+  const { id, index, servers } = what.snapshot.meta;
+  const saved = new Date(Number(id.split("-")[2])).toUTCString();
+  const outcome = !isNew ? "Had already prepared" : isDryRun ? "Changed nothing. Would prepare" : "Prepared";
+  say(context, `${outcome} ${dataDir} for ${what.to}, with the state of ${saved} (index ${index}) and these servers:`);
+  for (const server of servers) say(context, `  ${server.id}  ${server.address}`);
+  return 0;
+}
+
+/** Fills a folder `raft` as if Consul had taken this snapshot, and had no log after it. */
+async function writeForConsul(context: CliContext, raft: string, content: Bytes, saved: ArchiveMeta): Promise<void> {
+  const { host, crypto, compression } = context;
+  // Consul's servers start without a term, so their first entries have the term 1. A snapshot of
+  // a higher term would look newer than those entries in an election.
+  const meta = { ...saved, term: 1, id: `1-${saved.index}-0` };
+  const folder = `${raft}/snapshots/${meta.id}`;
+  const crc = new Crc64();
+  await host.makeDirectory(folder);
+  await host.writeFile(`${folder}/state.tmp`, emptyBytes, ownerOnly);
+  await readArchive(crypto, archiveIn(content, compression)(), {
+    onState: (piece) => host.appendFile(`${folder}/state.tmp`, crc.update(piece)),
+  });
+  await host.renameFile(`${folder}/state.tmp`, `${folder}/state.bin`);
+  await putFile(host, `${folder}/meta.json`, utf8(JSON.stringify({ ...raftMeta(meta), CRC: toBase64(crc.digest()) })));
+  // This file keeps Proconsul out. Without it, Consul would also delete a peers.json unread.
+  const info = `${consulPeersInfo} 0.7.0, a file peers.json in this folder replaces the list of servers at the next start.\n`;
+  await putFile(host, `${raft}/peers.info`, utf8(info));
 }

@@ -38,7 +38,7 @@ The leader answers, so that nothing acknowledged is missing; with -stale any ser
       "Error saving snapshot",
       api.request({ method: "GET", path: "/v1/snapshot", responseBytesMax: archiveBytesMax }),
     );
-    if (!(await isStream(host, file))) await replaceFile(context, file, body);
+    if (!(await isStream(host, file))) warnOfLaterEntries(context, await replaceFile(context, file, body));
     else {
       warnOfLaterEntries(context, await orFail("Error verifying snapshot", verifySnapshot(context, body)));
       if (file === standardOutput) host.stdout(body);
@@ -55,7 +55,7 @@ The leader answers, so that nothing acknowledged is missing; with -stale any ser
 const standardOutput = "/dev/stdout";
 
 /** The new file takes the name only when it is complete and verified. */
-async function replaceFile(context: CliContext, file: string, content: Bytes): Promise<void> {
+export async function replaceFile(context: CliContext, file: string, content: Bytes): Promise<CheckedSnapshot> {
   const { host, crypto } = context;
   // Nobody can foresee this name, so it meets no other file, and none can be put in its way.
   const unverified = `${file}.${toHex(crypto.randomBytes(8))}.unverified`;
@@ -66,7 +66,7 @@ async function replaceFile(context: CliContext, file: string, content: Bytes): P
       readSnapshotFile(context, unverified).then((saved) => verifySnapshot(context, saved)),
     );
     await orFail(`Error renaming ${JSON.stringify(unverified)} to ${JSON.stringify(file)}`, host.renameFile(unverified, file));
-    warnOfLaterEntries(context, verified);
+    return verified;
   } catch (error) {
     await host.removeFile(unverified).catch(() => {});
     throw error;

@@ -43,6 +43,7 @@ export class Inventory {
 interface Findings {
   readonly inventory: Inventory;
   readonly dropped: ReadonlyMap<string, number>;
+  readonly virtualIps: number;
   /** Why the restore fails even with -restore-partial. */
   readonly refusal: string | undefined;
   /** The answers of /v1/agent/self, /v1/agent/members and /v1/catalog/datacenters. */
@@ -79,17 +80,22 @@ export function report(findings: Findings): { readonly lines: readonly string[];
   return { lines, movesWhole: staying.length + unsupported.length === 0 };
 }
 
-function unsupportedFeatures({ inventory, self }: Findings): readonly string[] {
+function unsupportedFeatures({ inventory, self, virtualIps }: Findings): readonly string[] {
   const config = fieldsOf(fieldsOf(self)["DebugConfig"]);
   const autoConfig = fieldsOf(config["AutoConfig"]);
   const usesAutoConfig = autoConfig["Enabled"] === true || fieldsOf(autoConfig["Authorizer"])["Enabled"] === true;
   const agentless = [...inventory.agentlessNodes];
   const features: readonly (readonly [isUsed: boolean, text: string])[] = [
     [agentless.length > 0, `consul-dataplane on ${someOf(agentless)}: it needs xDS from the servers`],
+    [virtualIps > 0, virtualIpsNote(virtualIps)],
     [usesAutoConfig, "auto_config: use auto_encrypt or join codes instead"],
     [config["ConnectMeshGatewayWANFederationEnabled"] === true, "WAN federation through mesh gateways"],
   ];
   return features.flatMap(([isUsed, text]) => (isUsed ? [text] : []));
+}
+
+export function virtualIpsNote(count: number): string {
+  return `virtual IPs: ${count}. Names such as SERVICE.virtual.consul will no longer resolve`;
 }
 
 function agentVersions({ members, datacenters }: Findings): readonly string[] {

@@ -50,7 +50,7 @@ class World {
     this.snapshots = new Archives({
       catalog: this.catalog,
       store,
-      raft: { term: 3, servers: () => [] },
+      raft: { term: 3, appliedIndex: 0, servers: () => [] },
       clock: this.clock,
       crypto: { ...createCrypto(), randomBytes: (length) => new Uint8Array(length).fill(++this.#ids) },
       logger,

@@ -116,7 +116,7 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
         new Archives({
           catalog,
           store: Object.assign(store, { meta }),
-          raft: { term: 2, servers: () => [{ id: nodeId, address: "127.0.0.1:18701", voter: true }] },
+          raft: { term: 2, appliedIndex: 0, servers: () => [{ id: nodeId, address: "127.0.0.1:18701", voter: true }] },
           clock,
           crypto,
           logger,

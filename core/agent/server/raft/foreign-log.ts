@@ -11,6 +11,11 @@ import { peersInfoName } from "./recovery.ts";
 const consulLog = "raft/raft.db";
 const movedLog = /^raft\.(?:pro)?consul[^/]*(?=\/)/;
 
+/** `consul migrate in` puts the snapshot here, and the server takes it like that of -restore. */
+export const preparedSnapshot = "raft/restore.snap";
+/** Consul's peers.info begins with these words. */
+export const consulPeersInfo = "As of Consul";
+
 /**
  * Returns true if no server has run on this folder `raft`. Rejects with `config-invalid` if it is
  * Consul's, or if a move was begun and `isRestoring` is false.
@@ -18,23 +23,20 @@ const movedLog = /^raft\.(?:pro)?consul[^/]*(?=\/)/;
 export async function isFirstStart(files: Pick<FileStore, "get" | "list">, isRestoring: boolean): Promise<boolean> {
   // Both programs write this file at their first start, whichever store Consul has for its log.
   const info = await files.get(peersInfoName);
-  if (info !== undefined && !text(info).includes("As of Consul")) return false;
+  if (info !== undefined && !text(info).includes(consulPeersInfo)) return false;
   if (info !== undefined || (await files.list(consulLog)).includes(consulLog))
-    throw refusal(
-      "holds a log of Consul in its folder raft, which cannot be read here. Save a snapshot with Consul, move that folder away, and start with -restore FILE",
-    );
+    throw refusal("holds a log of Consul in its folder raft, which cannot be read here. Prepare it with consul migrate in");
   const [moved] = isRestoring ? [] : (await files.list("raft.")).flatMap((name) => movedLog.exec(name) ?? []);
   if (moved !== undefined)
     throw refusal(
-      `has an earlier log in ${moved}, but this server would begin without data. Start it with -restore FILE. If it is meant to begin empty, or joins a running cluster, move ${moved} out of the data directory`,
+      `has an earlier log in ${moved}, but this server would begin without data. Finish the command consul migrate, or start with -restore FILE. If it is meant to begin empty, or joins a running cluster, move ${moved} out of the data directory`,
     );
   return true;
 }
 
-/** Makes Consul refuse this directory until the folder `raft` is moved away. */
+/** Makes Consul refuse this directory until `consul migrate back` has prepared it. */
 export function markAsProconsul(files: Pick<FileStore, "put">): Promise<void> {
-  const explanation =
-    "This is Proconsul's log. Before you start Consul here, move the folder raft away, and run consul migrate back.\n";
+  const explanation = "This is Proconsul's log. Before you start Consul here, run consul migrate back.\n";
   return files.put(`${consulLog}/README`, utf8(explanation));
 }
 

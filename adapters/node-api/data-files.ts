@@ -1,0 +1,61 @@
+/** Looks into the data directory of a stopped server, for `consul migrate`. */
+import { join, resolve } from "node:path";
+import type { Clock } from "../../core/ports/clock.ts";
+import type { Host } from "../../core/ports/host.ts";
+import type { LogEntry } from "../../core/ports/storage.ts";
+import type { Bytes } from "../../core/types/bytes.ts";
+import { WalLog } from "../shared/wal-log.ts";
+import { markName } from "../shared/wal-mark.ts";
+import { saltBytes } from "../shared/wal.ts";
+import { defaultSectorBytes } from "../shared/wal-tear.ts";
+import { builtin } from "./builtin.ts";
+import { type DirectoryLock, lockDirectory, requireUnlocked } from "./directory-lock.ts";
+import { closing, nodeFileSystem, openFile } from "./file-system.ts";
+import { isGranted, optionalText } from "./permissions.ts";
+import { lockName } from "./storage.ts";
+
+const fs = builtin<typeof import("node:fs")>("node:fs");
+
+/** Implements `DataFiles` of the command line. */
+export function dataFiles({ host, clock }: { readonly host: Host; readonly clock: Clock }) {
+  return {
+    async lock(dataDirectory: string, { isDryRun }: { readonly isDryRun: boolean }): Promise<DirectoryLock> {
+      const path = join(resolve(dataDirectory), lockName);
+      if (!isDryRun) return lockDirectory(path, { clock, fileSystem: nodeFileSystem, onTakenOver: () => {} });
+      await requireUnlocked(path, nodeFileSystem);
+      return { release: async () => {} };
+    },
+
+    /** No runtime offers flock(2), but Linux lists the locks of the processes that it shows. */
+    async lockHolder(path: string): Promise<string | undefined> {
+      if ((await host.stat(path)) === undefined) return undefined;
+      const { dev, ino } = await fs().promises.stat(path, { bigint: true });
+      const device = [(dev >> 8n) & 0xfffn, (dev & 0xffn) | ((dev >> 12n) & 0xfff00n)];
+      const file = [...device.map((number) => number.toString(16).padStart(2, "0")), ino].join(":");
+      return new RegExp(`FLOCK +ADVISORY +WRITE +(\\d+) ${file} `).exec(optionalText("/proc/locks") ?? "")?.[1];
+    },
+
+    async isForeign(path: string): Promise<boolean> {
+      const self = isGranted({ name: "sys", kind: "uid" }) ? process.getuid?.() : undefined;
+      return self !== undefined && (await fs().promises.stat(path)).uid !== self;
+    },
+
+    async readPart(path: string, at: number, length: number): Promise<Bytes> {
+      return closing(await openFile(nodeFileSystem, path, "read"), async (file) => {
+        const bytes = new Uint8Array(length);
+        return bytes.subarray(0, (await file.read(bytes, 0, length, at)).bytesRead);
+      });
+    },
+
+    /** Unlike `RaftStore.load`, this takes none of the steps that the log plans. */
+    async readLog(path: string): Promise<readonly LogEntry[]> {
+      const unused = { salt: () => new Uint8Array(saltBytes), segmentBytes: 0, extendBytes: 0 };
+      const log = new WalLog({ path, sectorBytes: defaultSectorBytes, ...unused });
+      const names = await host.readDirectory(path);
+      const { segments } = WalLog.sort(names);
+      if (names.includes(markName)) log.readMark(await host.readFile(join(path, markName)));
+      for (const name of segments) log.read(name, await host.readFile(join(path, name)), name === segments.at(-1));
+      return log.open().entries;
+    },
+  };
+}

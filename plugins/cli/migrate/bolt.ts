@@ -1,0 +1,98 @@
+/**
+ * Reads one bucket of a BoltDB file, in which Consul keeps its log. Numbers are little-endian.
+ *
+ *   page             id 8 │ flags 2 │ count 2 │ further pages 4 │ elements of 16 bytes │ keys and values
+ *   branch element   position of the key 4 │ length of the key 4 │ page 8
+ *   leaf element     flags 4 │ position of the key 4 │ length of the key 4 │ length of the value 4
+ *   bucket (a value) root page 8 │ sequence 8 │ the page itself, if the root page is 0
+ *
+ * A position counts from its element. Pages 0 and 1 are meta pages, of which the valid one with the
+ * later transaction counts.
+ */
+import { type Bytes, compareBytes, equalBytes, utf8 } from "../../../core/types/bytes.ts";
+
+/** Returns fewer bytes at the end of the file. */
+export type ReadPart = (at: number, length: number) => Promise<Bytes>;
+type Pair = readonly [key: Bytes, value: Bytes];
+
+const magic = 0xed0cdaed;
+const headerBytes = 16;
+const elementBytes = 16;
+const [branchPage, leafPage] = [1, 2];
+/** A meta page has these bytes after its header, and then their checksum. */
+const metaBytes = 56;
+const pageSizes = [4096, 8192, 16_384, 32_768, 65_536];
+/** The limits for a corrupt file. No tree is so deep, and no page with its overflow so long. */
+const depthMax = 32;
+const pageBytesMax = 256 * 1024 * 1024;
+
+/** Yields the pairs from the key `from` on, in order. Throws if the file is corrupt. */
+export async function* readBucket(read: ReadPart, name: string, from: Bytes): AsyncGenerator<Pair> {
+  const { pageSize, root } = await latestMeta(read);
+  async function load(id: number): Promise<Bytes> {
+    const first = await read(id * pageSize, pageSize);
+    if (first.length < pageSize || numberAt(first, 0) !== id) throw new Error(`page ${id} is missing`);
+    const length = (viewOf(first).getUint32(12, true) + 1) * pageSize;
+    if (length > pageBytesMax) throw new Error(`page ${id} exceeds ${pageBytesMax} bytes`);
+    return length === pageSize ? first : read(id * pageSize, length);
+  }
+  async function* walk(page: Bytes, start: Bytes, depth: number): AsyncGenerator<Pair> {
+    const view = viewOf(page);
+    const [kind, count] = [view.getUint16(8, true), view.getUint16(10, true)];
+    if ((kind !== branchPage && kind !== leafPage) || depth > depthMax) throw new Error("its tree is corrupt");
+    const keyOf = (at: number): Bytes => {
+      const field = kind === leafPage ? at + 4 : at;
+      return part(page, at + view.getUint32(field, true), view.getUint32(field + 4, true));
+    };
+    const end = headerBytes + count * elementBytes;
+    for (let at = headerBytes; at < end; at += elementBytes) {
+      if (kind === branchPage) {
+        const isBefore = at + elementBytes < end && compareBytes(keyOf(at + elementBytes), start) <= 0;
+        if (!isBefore) yield* walk(await load(numberAt(page, at + 8)), start, depth + 1);
+        continue;
+      }
+      const key = keyOf(at);
+      if (compareBytes(key, start) >= 0)
+        yield [key, part(page, at + view.getUint32(at + 4, true) + key.length, view.getUint32(at + 12, true))];
+    }
+  }
+  for await (const [key, bucket] of walk(await load(root), utf8(name), 0)) {
+    if (!equalBytes(key, utf8(name))) break;
+    const id = numberAt(bucket, 0);
+    return yield* walk(id === 0 ? bucket.subarray(16) : await load(id), from, 0);
+  }
+  throw new Error(`it has no bucket "${name}"`);
+}
+
+async function latestMeta(read: ReadPart): Promise<{ readonly pageSize: number; readonly root: number }> {
+  let latest: { pageSize: number; root: number; transaction: number } | undefined;
+  // The first meta page may be torn, and then does not say where the second one is.
+  for (const at of [0, ...pageSizes]) {
+    const meta = await read(at + headerBytes, metaBytes + 8);
+    if (meta.length < metaBytes + 8) break;
+    const view = viewOf(meta);
+    if (view.getUint32(0, true) !== magic || view.getBigUint64(metaBytes, true) !== fnv1a(meta.subarray(0, metaBytes))) continue;
+    const found = { pageSize: view.getUint32(8, true), root: numberAt(meta, 16), transaction: numberAt(meta, 48) };
+    const isInPlace = at === 0 ? pageSizes.includes(found.pageSize) : at === found.pageSize;
+    if (isInPlace && found.transaction > (latest?.transaction ?? -1)) latest = found;
+  }
+  if (latest === undefined) throw new Error("it has no valid meta page");
+  return latest;
+}
+
+function fnv1a(bytes: Bytes): bigint {
+  return bytes.reduce((hash, byte) => BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n), 0xcbf29ce484222325n);
+}
+
+function part(page: Bytes, at: number, length: number): Bytes {
+  if (at + length > page.length) throw new Error("an element exceeds its page");
+  return page.subarray(at, at + length);
+}
+
+function numberAt(bytes: Bytes, at: number): number {
+  return Number(viewOf(bytes).getBigUint64(at, true));
+}
+
+export function viewOf(bytes: Bytes): DataView {
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+}

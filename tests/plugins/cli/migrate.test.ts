@@ -1,0 +1,246 @@
+/** `consul migrate in` and `back` on real directories. tests/interop uses a live Consul. */
+import { cpSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { dataFiles } from "../../../adapters/node-api/data-files.ts";
+import { openStorage } from "../../../adapters/node-api/storage.ts";
+import { createRuntime } from "../../../adapters/node/runtime.ts";
+import { encodeCommand } from "../../../core/agent/server/raft/fsm.ts";
+import { type ArchiveMeta, readArchive, writeArchive } from "../../../core/archive/format.ts";
+import { archiveIn } from "../../../core/archive/verify.ts";
+import { encode, type Encodable } from "../../../core/codec/msgpack.ts";
+import { type Bytes, concat } from "../../../core/types/bytes.ts";
+import { runCommandLine } from "../../../plugins/cli/command-line.ts";
+import type { CliContext } from "../../../plugins/cli/context.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { root, temporaryFolder } from "../../support/system.ts";
+
+const runtime = createRuntime();
+const folder = temporaryFolder();
+const recorded = (name: string): string => join(root, `tests/vectors/consul-1.21/snapshots/1.21-${name}.snap`);
+/** The recorded snapshot "plain" ends at index 25 of term 2, and has this one server. */
+const plain = recorded("plain");
+const nodeId = "f10a926e-a97b-6f78-a8c4-fb8c6426d3b7";
+let made = 0;
+
+interface Conditions {
+  /** This many changes of files succeed, and the next one fails. */
+  readonly changesMax?: number;
+  readonly context?: object;
+}
+
+async function consul(argv: readonly string[], { changesMax = Number.POSITIVE_INFINITY, context }: Conditions = {}) {
+  let [output, changes] = ["", 0];
+  const print = (written: string): void => {
+    output += written;
+  };
+  const changing = (["writeFile", "appendFile", "renameFile", "makeDirectory"] as const).map((name) => [
+    name,
+    (...args: never[]) =>
+      changes++ < changesMax
+        ? (runtime.host[name] as (...args: never[]) => unknown)(...args)
+        : Promise.reject(new Error("power")),
+  ]);
+  const host = { ...runtime.host, ...Object.fromEntries(changing), stdout: print, stderr: print };
+  const streams = { connect: () => Promise.reject(new Error("connection refused")) };
+  const parts = { ...runtime, argv, host, streams, dataFiles: async () => dataFiles(runtime), ...context };
+  return { code: await runCommandLine(parts as unknown as CliContext), output };
+}
+
+const migrate = (verb: string, dataDir: string, file: string, ...flags: string[]) =>
+  consul(["migrate", verb, `-data-dir=${dataDir}`, ...flags, file]);
+
+/** All files below a folder, with their content. */
+function contentOf(path: string): Record<string, string> {
+  const names = (readdirSync(path, { recursive: true }) as string[]).filter((name) => statSync(join(path, name)).isFile());
+  return Object.fromEntries(names.sort().map((name) => [name, readFileSync(join(path, name), "base64")]));
+}
+
+function directory(files: Readonly<Record<string, string | Bytes>>): string {
+  const path = join(folder, `data-${++made}`);
+  for (const [name, content] of Object.entries({ "node-id": nodeId, "server_metadata.json": '{"last_seen_unix":1}', ...files })) {
+    mkdirSync(join(path, name, ".."), { recursive: true });
+    writeFileSync(join(path, name), content);
+  }
+  return path;
+}
+
+/** The snapshot "plain" with other metadata. */
+async function snapshot(changes: Partial<ArchiveMeta>): Promise<string> {
+  const { crypto, compression } = runtime;
+  const parts: Bytes[] = [];
+  const meta = await readArchive(crypto, archiveIn(readFileSync(plain), compression)(), {
+    onState: (part) => void parts.push(part),
+  });
+  async function* state(): AsyncGenerator<Bytes> {
+    yield* parts;
+  }
+  const pieces: Bytes[] = [];
+  const sha256 = crypto.sha256().update(concat(parts)).digest();
+  for await (const piece of compression.gzip(writeArchive(crypto, { ...meta, ...changes }, sha256, 0, state())))
+    pieces.push(piece);
+  const path = join(folder, `${++made}.snap`);
+  writeFileSync(path, concat(pieces));
+  return path;
+}
+
+type Entry = readonly [term: number, type: number, data: Bytes];
+const command = (type: number, value: Encodable, term = 2): Entry => [term, 0, concat([Uint8Array.of(type), encode(value)])];
+const write = command(2, { Op: "set" });
+const noop = (term: number): Entry => [term, 1, new Uint8Array(0)];
+
+/** A segment as the README of hashicorp/raft-wal describes it. All numbers must be below 128. */
+function segment(first: number, id: number, entries: readonly Entry[]): Record<string, Bytes> {
+  const frames = entries.flatMap(([term, type, data], at) => {
+    const entry = [first + at, term, type, data.length, ...data, 0];
+    return [1, 0, 0, 0, entry.length, 0, 0, 0, ...entry, ...new Uint8Array(-entry.length & 7), 3, 0, 0, 0, 9, 9, 9, 9];
+  });
+  const name = `raft/wal/${String(first).padStart(20, "0")}-${String(id).padStart(16, "0")}.wal`;
+  return { [name]: Uint8Array.of(0x0d, 0x6b, 0xeb, 0x58, ...new Uint8Array(28), ...frames, ...new Uint8Array(64)) };
+}
+
+/** A server of Consul 1.21 whose log has `later` from index 26 on. */
+const ofConsul = (later: readonly Entry[] = [], files: Record<string, string | Bytes> = {}): string =>
+  directory({ "raft/wal/wal-meta.db": "", ...segment(24, 0, [write, write, ...later]), ...files });
+
+/** A server of Proconsul whose log has three writes. */
+async function ofProconsul(): Promise<string> {
+  const dataDirectory = directory({});
+  const storage = await openStorage({ ...runtime, dataDirectory });
+  await storage.raft.load();
+  const data = encodeCommand({ kind: "tombstonesReap", index: 1 });
+  await storage.raft.write({
+    hardState: { term: 2, votedFor: undefined },
+    entries: [1, 2, 3].map((index) => ({ index, term: 2, type: 0, data })),
+  });
+  await storage.close();
+  return dataDirectory;
+}
+
+const lastCommit = { term: 2, index: 25 };
+const outdated = /is not the cluster's last state/;
+
+describe("consul migrate in", () => {
+  const cases: readonly (readonly [name: string, isAccepted: boolean, later: readonly Entry[], meta?: Partial<ArchiveMeta>])[] = [
+    ["no later entry", true, []],
+    ["a later write", false, [noop(2), write]],
+    ["later coordinates, checkpoints and elections", true, [command(134, []), command(169, null), noop(3)]],
+    ["a later registration of a server's own node", true, [command(0, { ID: nodeId })]],
+    ["a later registration of another node", false, [command(0, { Node: "db" })]],
+    ["writes that the last leader never committed", true, [write, write], { lastCommit }],
+    ["a write that the last leader committed after the snapshot", false, [write], { lastCommit: { term: 2, index: 26 } }],
+    ["a write that a later leader may have committed", false, [write, noop(3)], { lastCommit }],
+    ["a write, if the commit index is that of Proconsul's log", false, [write], { lastCommit, release: "1.0.0" }],
+  ];
+  for (const [name, isAccepted, later, meta = {}] of cases)
+    it(`${isAccepted ? "accepts" : "refuses"} a log with ${name}`, async () => {
+      const dataDir = ofConsul(later);
+      const before = contentOf(dataDir);
+      const { code, output } = await migrate("in", dataDir, await snapshot(meta));
+      assert.deepEqual([code, outdated.test(output)], isAccepted ? [0, false] : [1, true], output);
+      if (!isAccepted) assert.deepEqual(contentOf(dataDir), before);
+    });
+
+  it("reads all segments, but not the entries that a later segment has replaced", async () => {
+    assert.match((await migrate("in", ofConsul([], segment(26, 1, [write])), plain)).output, /a write at index 26/);
+    assert.equal((await migrate("in", ofConsul([write], segment(26, 1, [noop(3)])), plain)).code, 0);
+  });
+
+  it("refuses a server that has a later snapshot, or a log that cannot be read, unless it is forced", async () => {
+    for (const [files, refusal] of [
+      [{ "raft/snapshots/2-90-1/meta.json": "{}" }, /a later snapshot, 2-90-1/],
+      [{ "raft/raft.db": "no database" }, /Cannot read the log in .* no valid meta page/],
+      [{ "node-id": "another" }, /not among the servers/],
+    ] as const) {
+      const dataDir = ofConsul([], files);
+      assert.match((await migrate("in", dataDir, plain)).output, refusal);
+      assert.equal((await migrate("in", dataDir, plain, "-force")).code, 0);
+    }
+  });
+
+  it("refuses a server whose port is open, and a directory of another user", async () => {
+    const argv = ["migrate", "in", `-data-dir=${ofConsul()}`, plain];
+    const streams = { connect: async () => ({ abort: () => {} }) };
+    assert.match((await consul(argv, { context: { streams } })).output, /127\.9\.0\.1:8300 accepts connections/);
+    const foreign = async () => ({ ...dataFiles(runtime), isForeign: async () => true });
+    assert.match((await consul(argv, { context: { dataFiles: foreign } })).output, /belongs to another user/);
+  });
+
+  it("needs -partial for a snapshot with peerings, and names the virtual IPs that it leaves behind", async () => {
+    const dataDir = ofConsul();
+    assert.match((await migrate("in", dataDir, recorded("mesh"))).output, /peerings \(1\).*-partial/);
+    assert.match((await migrate("in", dataDir, recorded("mesh"), "-partial")).output, /virtual IPs: \d+\. .*\nPrepared /s);
+  });
+
+  it("replaces a snapshot that was never restored, and still compares the new one with Consul's log", async () => {
+    const dataDir = ofConsul([write, write]);
+    await migrate("in", dataDir, plain, "-force");
+    assert.match((await migrate("in", dataDir, await snapshot({ index: 26 }))).output, /raft\.consul has a write at index 27/);
+    assert.match((await migrate("in", dataDir, await snapshot({ index: 27 }))).output, /rename raft to raft\.unused\n/);
+  });
+});
+
+describe("consul migrate back", () => {
+  it("compares the snapshot with the indexes of the log, which are lower after a restore", async () => {
+    const dataDir = await ofProconsul();
+    assert.match((await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 2 }))).output, /a write at index 3/);
+    assert.equal((await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 3 }))).code, 0);
+  });
+
+  it("refuses a snapshot from before the last move in, although its log was longer", async () => {
+    const dataDir = await ofProconsul();
+    writeFileSync(join(dataDir, "raft/migrate.json"), '{"to":"Proconsul","sha256":"","index":40}');
+    assert.match((await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 20 }))).output, outdated);
+  });
+});
+
+for (const [verb, prepare, keptAs] of [
+  ["in", async () => [ofConsul(), plain], "raft.consul"],
+  ["back", async () => [await ofProconsul(), await snapshot({ release: "1", logIndex: 3 })], "raft.proconsul"],
+] as const)
+  describe(`the steps of consul migrate ${verb}`, () => {
+    it("are only listed with -dry-run", async () => {
+      const [dataDir = "", file = ""] = await prepare();
+      const before = contentOf(dataDir);
+      const { code, output } = await migrate(verb, dataDir, file, "-dry-run");
+      assert.ok(code === 0 && output.includes(`Would rename raft to ${keptAs}\n`), output);
+      assert.deepEqual(contentOf(dataDir), before);
+    });
+
+    it("keep every file, and set aside the time by which Consul would refuse to start after a week", async () => {
+      const [dataDir = "", file = ""] = await prepare();
+      const before = contentOf(dataDir);
+      await migrate(verb, dataDir, file);
+      const after = contentOf(dataDir);
+      for (const [name, content] of Object.entries(before))
+        assert.equal(after[name.replace(/^raft/, keptAs).replace(/^server_metadata.json/, "$&.consul")], content, name);
+      assert.equal(after["server_metadata.json"], undefined);
+    });
+
+    it("have the same result after an interruption at any of them, and when they are repeated", async () => {
+      const [original = "", file = ""] = await prepare();
+      const results: object[] = [];
+      for (let changesMax = 0, isComplete = false; !isComplete; changesMax++) {
+        const dataDir = `${original}-${changesMax}`;
+        cpSync(original, dataDir, { recursive: true });
+        isComplete = (await consul(["migrate", verb, `-data-dir=${dataDir}`, file], { changesMax })).code === 0;
+        assert.match(
+          (await migrate(verb, dataDir, file)).output,
+          isComplete ? /^Had already prepared/ : /^Checked .*\nPrepared/s,
+        );
+        results.push(contentOf(dataDir));
+      }
+      assert.ok(results.length > 8);
+      for (const result of results) assert.deepEqual(result, results.at(-1));
+    });
+  });
+
+describe("consul migrate check", () => {
+  it("names the virtual IPs of a cluster without a transparent proxy, and exits with 2", async () => {
+    const bodyOf = (url: string): Bytes => (url.endsWith("/snapshot") ? readFileSync(recorded("usual")) : Buffer.from("[]"));
+    const httpClient = { request: async ({ url }: { url: string }) => ({ status: 200, headers: {}, body: bodyOf(url) }) };
+    const { code, output } = await consul(["migrate", "check"], { context: { httpClient } });
+    assert.match(output, /Will not move:\n {2}virtual IPs: \d+\. Names such as SERVICE\.virtual\.consul .*\n\n/);
+    assert.match(output, /The data moves, but not everything will work\.\n$/);
+    assert.equal(code, 2);
+  });
+});
