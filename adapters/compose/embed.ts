@@ -340,7 +340,8 @@ function defaults(options: CreateAgentOptions, listen: Listen): Record<string, u
   const data = options.dataDir === undefined ? {} : { data_dir: options.dataDir };
   const ports = listen === "configured" ? {} : { ports: { http: 0, dns: 0, server: 0, serf_lan: 0, serf_wan: 0 } };
   const alone = options.joinCode || options.config?.["join_code"] ? {} : { server: true, bind_addr: "127.0.0.1" };
-  return { ...alone, ...data, ...ports, client_addr: "127.0.0.1" };
+  // Deno reveals the host name only with a permission, which an agent with a `node_name` may lack.
+  return { ...alone, ...data, ...ports, client_addr: "127.0.0.1", telemetry: { disable_hostname: true } };
 }
 
 /**

@@ -6,17 +6,27 @@ import { anonymous } from "./acl.ts";
 
 /**
  * Names the token and the missing permission, as today's Consul does. Leave out a name that the
- * caller neither gave nor may read, such as the node of a session.
+ * caller neither gave nor may read, such as the node of a session. `otherCause` continues the
+ * sentence.
  */
-export function denial(accessor: string, { resource, action, name }: Permission): AgentError {
-  const token = accessor === anonymous.accessor ? "anonymous token" : `token with AccessorID '${accessor}'`;
+export function denial(accessor: string, { resource, action, name }: Permission, otherCause = ""): AgentError {
+  const isAnonymous = accessor === anonymous.accessor;
+  const token = isAnonymous ? "anonymous token" : `token with AccessorID '${accessor}'`;
   const isTree = action === "write-prefix";
   const subject = name === undefined ? "" : ` on ${goQuote(name)}${isTree ? " and all keys below it" : ""}`;
-  const message = `Permission denied: ${token} lacks permission '${resource}:${isTree ? "write" : action}'${subject}`;
+  const lack = `lacks permission '${resource}:${isTree ? "write" : action}'${subject}`;
+  const hint = isAnonymous ? ". The anonymous token is used implicitly when a request does not specify a token." : "";
+  const message = `Permission denied: ${token} ${lack}${otherCause}${hint}`;
   return new AgentError("permission-denied", { message });
 }
 
 /** The secret never belonged to a token, or its token has expired or was deleted. */
 export function unknownToken(): AgentError {
   return new AgentError("permission-denied", { message: "ACL not found" });
+}
+
+/** Like {@link unknownToken}, before the first token exists. Its message has the same end. */
+export function notBootstrapped(): AgentError {
+  const reason = "ACL system must be bootstrapped before making any requests that require authorization";
+  return new AgentError("permission-denied", { message: `${reason}: ${unknownToken().message}` });
 }

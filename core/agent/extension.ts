@@ -94,7 +94,7 @@ export * from "../acl/tokens.ts";
 export { bootstrapFault } from "../catalog/apply/acl.ts";
 export * from "../catalog/model/acl-records.ts";
 export { aclTableNames } from "../catalog/tables/acl-tables.ts";
-export { aclReadMethods, batchCall, type BatchTable } from "../endpoints/acl-reads.ts";
+export { aclReadMethods, withOneFilter, batchCall, type BatchTable } from "../endpoints/acl-reads.ts";
 export { ownTokenCall } from "../endpoints/acl-resolve.ts";
 export * from "../endpoints/wire/acl.ts";
 

@@ -52,16 +52,12 @@ export class AgentMetrics {
   }
 }
 
-/**
- * If the metrics are collected from several machines, gauges carry the machine's name, unless the
- * configuration switches that off.
- */
+/** Gauges carry the machine's name, unless the configuration switches that off. */
 export function metricsSettings(
   telemetry: AgentConfig["telemetry"],
   { host, sinks }: { readonly host: Pick<Host, "hostname"> | undefined; readonly sinks: readonly MetricTap[] },
 ): MetricsSettings {
   const { metricsPrefix, disableHostname, filterDefault, prefixFilter, prometheusRetentionTime } = telemetry;
-  const collected = prometheusRetentionTime > 0 || sinks.length > 0;
   const tap: MetricTap = (kind, name, labels, value) => {
     for (const sink of sinks) sink(kind, name, labels, value);
   };
@@ -69,7 +65,7 @@ export function metricsSettings(
     prefixFilter.filter((rule) => rule.startsWith(sign)).map((rule) => rule.slice(1));
   return {
     prefix: metricsPrefix,
-    hostname: collected && !disableHostname ? host?.hostname() : undefined,
+    hostname: disableHostname ? undefined : host?.hostname(),
     filterDefault,
     allowed: rules("+"),
     blocked: rules("-"),

@@ -24,7 +24,7 @@ export async function tokenForRemote(resolver: Resolving, secret = ""): Promise<
     const { grants } = resolver.resolveNow(secret, "stale") ?? (await resolver.resolve(secret, undefined, "stale"));
     return grants?.token.isLocal === true ? "" : secret;
   } catch (error) {
-    if (messageOf(error) === unknownToken().message) return secret;
+    if (messageOf(error).endsWith(unknownToken().message)) return secret;
     throw error;
   }
 }

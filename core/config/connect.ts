@@ -21,6 +21,7 @@ const apiNames: ReadonlyMap<string, string> = new Map([
   ["private_key_bits", "PrivateKeyBits"],
   ["private_key_type", "PrivateKeyType"],
   ["root_cert", "RootCert"],
+  ["root_cert_ttl", "RootCertTTL"],
   ["rotation_period", "RotationPeriod"],
 ]);
 

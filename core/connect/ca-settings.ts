@@ -20,7 +20,9 @@ export interface CaConfiguration {
 export interface CaSettings {
   readonly leafTtl: Millis;
   readonly intermediateTtl: Millis;
-  /** For the next key that the CA makes for itself. */
+  /** For the next root that the CA makes for itself. */
+  readonly rootTtl: Millis;
+  /** Of the keys that the CA makes for itself. */
   readonly keyKind: KeyKind;
   /** PEM or "", as is the next. */
   readonly privateKey: string;
@@ -33,7 +35,7 @@ export interface CaSettings {
 
 export const defaultCaConfiguration: CaConfiguration = {
   provider: "consul",
-  config: { IntermediateCertTTL: "8760h", LeafCertTTL: "72h", RotationPeriod: "2160h" },
+  config: { IntermediateCertTTL: "8760h", LeafCertTTL: "72h", RootCertTTL: "87600h" },
   isForced: false,
 };
 
@@ -95,11 +97,14 @@ function decoded(config: JsonObject): CaSettings {
       throw new Error(`error decoding config: 1 error(s) decoding:\n\n* error decoding '${key}': ${messageOf(error)}`);
     }
   }
-  // It has no effect in Consul either, but its clients parse it.
+  // It has no effect in Consul 1.8 either, but the clients of that version parse it.
   read("RotationPeriod", duration, 0);
+  const intermediateTtl = read("IntermediateCertTTL", duration, year);
   return {
     leafTtl: read("LeafCertTTL", duration, 72 * hour),
-    intermediateTtl: read("IntermediateCertTTL", duration, year),
+    intermediateTtl,
+    // A configuration of Consul 1.8 lacks the key, and must stay valid with any other lifetimes.
+    rootTtl: read("RootCertTTL", duration, Math.max(10 * year, intermediateTtl)),
     keyKind: { type: read("PrivateKeyType", text, "ec"), bits: read("PrivateKeyBits", amount, 256) },
     privateKey: read("PrivateKey", text, ""),
     rootCert: read("RootCert", text, ""),
@@ -110,11 +115,16 @@ function decoded(config: JsonObject): CaSettings {
 }
 
 function checked(settings: CaSettings): CaSettings {
-  const { leafTtl, intermediateTtl, privateKey, rootCert } = settings;
+  const { leafTtl, intermediateTtl, rootTtl, privateKey, rootCert } = settings;
   const { type, bits } = settings.keyKind;
   const tooShort = "Intermediate Cert TTL must be greater or equal than";
   const faults: readonly (readonly [boolean, string])[] = [
     [privateKey === "" && rootCert !== "", "must provide a private key when providing a root cert"],
+    [
+      rootTtl < intermediateTtl,
+      "root cert TTL is set and is not greater than intermediate cert ttl. " +
+        `root cert ttl: ${formatDuration(rootTtl)}, intermediate cert ttl: ${formatDuration(intermediateTtl)}`,
+    ],
     [leafTtl < hour, `leaf cert TTL must be greater or equal than ${formatDuration(hour)}`],
     [leafTtl > year, `leaf cert TTL must be less than ${formatDuration(year)}`],
     [intermediateTtl < 3 * hour, `${tooShort} 3h`],

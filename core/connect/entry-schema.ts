@@ -151,13 +151,13 @@ export const loadBalancer: Shape = optional({
 
 const sds = { SDS: optional({ ClusterName: text, CertResource: text }) };
 const gatewayTls = struct({ Enabled: shown(flag), ...sds, ...tlsVersions });
-const ingressLimits = { ...limits(count), PassiveHealthCheck: passiveHealthCheck };
+const ingressLimits = (limit: Shape) => ({ ...limits(limit), PassiveHealthCheck: passiveHealthCheck });
 const ingressService = struct({
   Name: shown(text),
   Hosts: shown(texts),
   TLS: optional(sds),
   ...headers,
-  ...ingressLimits,
+  ...ingressLimits(count),
   ...meta,
 });
 const listener = struct({
@@ -307,7 +307,7 @@ export const entryShapes: Readonly<Record<EntryKind, StructShape>> = {
     ...head,
     TLS: shown(gatewayTls),
     Listeners: shown(list(listener)),
-    Defaults: optional(ingressLimits),
+    Defaults: optional(ingressLimits(shown(count))),
     ...meta,
   }),
   "terminating-gateway": struct({ ...head, Services: shown(list(linkedService)), ...meta }),

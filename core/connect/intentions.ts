@@ -104,9 +104,10 @@ export function byPrecedence(left: Ends, right: Ends): number {
 
 /** "DENY default/web => default/db (ID: …, Precedence: 9)" */
 export function intentionText(intention: Intention): string {
-  const { id, source, destination, action } = intention;
+  const { id, source, destination, action, permissions } = intention;
   const ends = `${source.namespace}/${source.name} => ${destination.namespace}/${destination.name}`;
-  return `${action.toUpperCase()} ${ends} (${id && `ID: ${id}, `}Precedence: ${precedenceOf(intention)})`;
+  const effect = permissions.length > 0 ? `Permissions: ${permissions.length}` : `Action: ${action.toUpperCase()}`;
+  return `${ends} (${id && `ID: ${id}, `}Precedence: ${precedenceOf(intention)}, ${effect})`;
 }
 
 /** The action for a whole connection, which can show no JWT. */

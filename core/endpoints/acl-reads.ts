@@ -8,6 +8,7 @@ import {
 } from "../catalog/model/acl-records.ts";
 import type { QueryOf } from "../catalog/model/queries.ts";
 import { Fields } from "../codec/fields.ts";
+import { rejected } from "../types/errors.ts";
 import { decodeAclRecord, encodeAclRecord, wireNames } from "./wire/acl.ts";
 import { type Call, readCall } from "./dispatch/method.ts";
 import { listAnswers, type ReadMethod } from "./dispatch/read-method.ts";
@@ -28,14 +29,15 @@ export const aclReadMethods: { readonly [Kind in AclRecordKind | AclListKind]: R
       IncludeLocal: isLocal !== false,
       IncludeGlobal: isLocal !== true,
     }),
-    decode: (fields) => ({
-      kind: "aclTokens",
-      policy: fields.text("Policy"),
-      role: fields.text("Role"),
-      authMethod: fields.text("AuthMethod"),
-      service: fields.text("ServiceName"),
-      ...(fields.flag("IncludeLocal") !== fields.flag("IncludeGlobal") && { isLocal: fields.flag("IncludeLocal") }),
-    }),
+    decode: (fields) =>
+      withOneFilter({
+        kind: "aclTokens",
+        policy: fields.text("Policy"),
+        role: fields.text("Role"),
+        authMethod: fields.text("AuthMethod"),
+        service: fields.text("ServiceName"),
+        ...(fields.flag("IncludeLocal") !== fields.flag("IncludeGlobal") && { isLocal: fields.flag("IncludeLocal") }),
+      }),
   }),
   aclPolicies: listMethod("aclPolicies", "policies", {
     encode: () => ({}),
@@ -51,6 +53,13 @@ export const aclReadMethods: { readonly [Kind in AclRecordKind | AclListKind]: R
     decode: (fields) => ({ kind: "aclBindingRules", authMethod: fields.text("AuthMethod") }),
   }),
 };
+
+/** Throws `rejected` for a list of tokens with several filters, as Consul does. */
+export function withOneFilter(query: QueryOf<"aclTokens">): QueryOf<"aclTokens"> {
+  if ([query.policy, query.role, query.service, query.authMethod].filter(Boolean).length > 1)
+    throw rejected("can only filter by one of policy, role, serviceName, or methodName at a time");
+  return query;
+}
 
 export type BatchTable = "tokens" | "policies" | "roles";
 

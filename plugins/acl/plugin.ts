@@ -25,7 +25,7 @@ export const aclPlugin: Plugin = {
   setup(context) {
     const { agent, rpc, server, extend } = context;
     const { admin, lifecycle } = server === undefined ? { admin: clientAdmin(rpc), lifecycle: {} } : setUpServer(context, server);
-    for (const route of aclRoutes({ ...apiContext(context), admin: withAgentTokens(admin, agent.tokens) }))
+    for (const route of aclRoutes({ ...apiContext(context), rpc, admin: withAgentTokens(admin, agent.tokens) }))
       extend(httpRoutes, route);
     return lifecycle;
   },

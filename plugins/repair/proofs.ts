@@ -127,9 +127,8 @@ function effectOf({ kind, node, id, enable = false, reason = "" }: Repair): read
 
 function deniedOrMissing({ accessor }: Caller, repair: Repair): AgentError {
   const action = actionOf(repair);
-  const { message } = denial(accessor, { resource: repair.kind === "maintenance" ? "node" : "service", action });
   const rest = repair.kind.startsWith("check/")
     ? ` or 'node:${action}', or there is no such node or check`
     : `, or there is no such ${repair.kind === "maintenance" ? "node" : "node or service"}`;
-  return new AgentError("permission-denied", { message: message + rest });
+  return denial(accessor, { resource: repair.kind === "maintenance" ? "node" : "service", action }, rest);
 }

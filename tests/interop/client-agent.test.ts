@@ -142,6 +142,14 @@ describe("our client agent under three real Consul servers", { skip }, () => {
     assert.match((await server().consul(["checks", "list"])).stderr, /this agent does not know the request/);
   });
 
+  it("routes that only our servers have answer 501, and their servers are not asked", async () => {
+    for (const path of ["/v1/changes", "/v1/health/since", "/v1/operator/snapshot-schedule"]) {
+      const { status, body } = await client.request("GET", path);
+      assert.match(`${status} ${body}`, /^501 .*: s\d runs Consul/s, path);
+    }
+    for (const each of servers) assert.doesNotMatch(each.output, /can't find (?:method|service)/);
+  });
+
   it("keys, sessions, locks and transactions go through us", async () => {
     assert.equal((await theirs("kv", "put", "a", "1")).stdout, "Success! Data written to: a\n");
     assert.equal((await server().request("GET", "/v1/kv/a?raw")).body, "1");

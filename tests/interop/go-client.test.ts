@@ -66,6 +66,11 @@ const knownFailures: Readonly<Record<string, (output: string) => void>> = {
   TestAPI_ClientTxn: (output) => assert.match(output, /[-+] .*"consul-version"/),
   TestAPI_ConnectIntentionCreateListGetUpdateDelete: (output) => assert.match(output, /\+ Meta: .*<nil>/),
   TestAPI_DiscoveryChain_Get: (output) => assert.match(output, /\+ +StartNode: .*"resolver:web\.default\.default\.dc1"/),
+  // Their versions of 1.21 expect these answers (tests/recordings/api-package.test.ts).
+  TestAPI_AgentConnectAuthorize: (output) => assert.match(output, /expected: "Default behavior configured by ACLs"/),
+  TestAPI_AgentMetrics: (output) => assert.match(output, /missing runtime metrics/),
+  TestAPI_AgentService: (output) => assert.match(output, /\+ +ContentHash: .*"3e352f348d44f7eb"/),
+  TestAPI_ConnectCAConfig_get_set: (output) => assert.match(output, /\+ +RotationPeriod: \(time\.Duration\) 0/),
 };
 
 function namesOf(tests: string): readonly string[] {

@@ -108,7 +108,7 @@ describe("consul connect proxy", () => {
     behave = (stream) => finish(stream, utf8("secret"));
     await mesh.intend("*", "db", "deny");
     assert.equal(await ask(toDb).then(text, () => ""), "");
-    await said(db, 'proxy.connect: authz call denied: service=db reason="Matched intention: DENY');
+    await said(db, 'proxy.connect: authz call denied: service=db reason="Matched L4 intention: ');
     await mesh.intend("web", "db", "allow");
     assert.deepEqual(await believedCallers(mesh, dbPublic, () => served), ["the true holder", "another datacenter"]);
   });

@@ -21,7 +21,7 @@ interface Metrics {
 
 async function waiting(agent: RunningAgent): Promise<number> {
   const { Gauges } = (await agent.json("/v1/agent/metrics")) as Metrics;
-  return Gauges.find(({ Name }) => Name === "consul.rpc.queries_blocking")?.Value ?? 0;
+  return Gauges.find(({ Name }) => Name.endsWith(".rpc.queries_blocking"))?.Value ?? 0;
 }
 
 /**

@@ -1,4 +1,5 @@
 /** The metrics of a running agent, as an operator's tools read them. */
+import { hostname } from "node:os";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { insist } from "../support/wait-limit.ts";
@@ -97,7 +98,8 @@ describe("/v1/agent/metrics of a running agent", () => {
 
   it("shows what it did under Consul's names, in one interval of ten seconds that begins with a ten", async () => {
     const seen = new Set<string>();
-    const missing = (): readonly string[] => expected.filter((name) => !seen.has(name));
+    const named = expected.map((name) => name.replace("Gauges consul.", `Gauges consul.${hostname()}.`));
+    const missing = (): readonly string[] => named.filter((name) => !seen.has(name));
     // An interval lasts ten seconds. If the machine stalls for that long, the next interval is
     // used.
     await insist(

@@ -24,8 +24,7 @@ const ofBoth = {
   "ui *: body.*.Port": "the server has a free port",
   "ui *: body.*.Meta.grpc_tls_port": "there is no gRPC port for Envoy",
   "ui overview*: body.Services": "Consul's overview lags behind the catalog",
-  "*: body.Roots.0.Name": "the root has the name that it has in 1.8",
-  "ca conf*: body.Config": "the CA has the settings of 1.8, and the lifetime of its root is fixed",
+  "ca conf*: body.Config.cluster_id": "this test sets it",
   "*: body.Chain.*VirtualIPs": "there are no virtual IPs",
   "sidecar in catalog*: body.*.ServiceTaggedAddresses": "there are no virtual IPs",
 };
@@ -48,10 +47,7 @@ const ofHttp = {
   "*: headers.content-type": "an empty body has no type",
   "health *: headers.x-consul-query-backend": "under servers of Consul, our agents use blocking queries",
   "health cached: headers": "only in Consul does a blocking query fill the cache",
-  "token expanded: body.ResolvedByAgent": "the client expands it, so that this works under servers of 1.8",
-  "ui services: body.*.Datacenter": "only Consul's own web UI reads it",
-  "ui services: body.*.TransparentProxy": "only Consul's own web UI reads it",
-  "ui services: body.*.Connect*": "only Consul's own web UI reads it",
+  "ui services: body.*.ConnectedWithGateway": "only Consul's own web UI reads it",
   "ui overview: headers": "ours is a blocking query",
 };
 

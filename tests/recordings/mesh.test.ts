@@ -61,7 +61,6 @@ describe("a sidecar", () => {
         "*: body.*TaggedAddresses": "we assign no virtual IPs",
         "merged by the server/Catalog.ServiceNodes: body.ServiceNodes.0": "Consul loses the fields of the node when it merges",
         "*/ACL.TokenRead: body.Token.Type": "agents of 1.8 need it for the legacy API",
-        "*/ConnectCA.Roots: body.Roots.0.Name": "our root has the name of 1.8",
       }),
     ));
 
@@ -118,7 +117,6 @@ describe("a secondary datacenter", () => {
       "*/FederationState.List: body.States": "we keep no federation states",
       "*/ACL.PolicyList: body.Policies.*.Rules": "our lists have whole records, and Consul ignores the rest",
       "*/ACL.Token*: body.Tokens.*.Type": "agents of 1.8 need it for the legacy API",
-      "*/ConnectCA.Roots: body.Roots.0.Name": "our root has the name of 1.8",
     });
     await replay.http(
       server.fetch,

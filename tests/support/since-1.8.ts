@@ -16,6 +16,10 @@ const changedFields: Readonly<Record<string, string>> = {
   GRPCTLSPort: "-1",
   "ExposedPort|Port|LocalBindPort|Backend|api-gateway": "0",
   "NotModified|ResultsFilteredByACLs": "false",
+  "TransparentProxy|ConnectNative|ConnectedWithProxy": "(?:true|false)",
+  ContentHash: '"[0-9a-f]+"',
+  RotationPeriod: '"2160h"',
+  RootCertTTL: '"87600h"',
   "ServiceLocality|Config|Targets": "null",
 };
 
@@ -25,20 +29,26 @@ const members = [
   ...Object.entries(changedFields).map(([names, value]) => `"(?:${names})": ?${value}`),
   // An agent names the datacenter of each of its services, as the last field.
   `"Datacenter": ?"\\w+"(?=${space}\\})`,
+  // So does the summary of a service.
+  `"Datacenter": ?"\\w*"(?=,${space}"(?:Tags|ExternalSources)")`,
 ];
 const member = `(?:${members.join("|")})`;
 const changedMembers = new RegExp(`${member},${space}|,${space}${member}(?=${space}\\})`, "g");
-const changedHeaders = /\nX-Consul-Query-Backend: \S+| X-Consul-Query-Backend=\S+/gi;
+const changedHeaders = /\nX-Consul-Query-Backend: \S+| X-Consul-Query-Backend=\S+|(?<=\nX-Consul-Contenthash: )\w+/gi;
 /** In the tables of commands. */
 const changedCells = /,ft_si=1/g;
 
-/** The built-in records of ACLs, and the Go types that errors name. */
+/** The built-in records, the texts about intentions, and the Go types that errors name. */
 const changedTexts: readonly (readonly [RegExp, string])[] = [
   [/A built-in policy that grants read and write access to all Consul features/g, "Builtin Policy that grants unlimited access"],
   [/\\nmesh = \\"write\\"\\npeering = \\"write\\"/g, ""],
   [/,\s*\{\s*"ID": ?"[0-]+2",\s*"Name": ?"builtin\/global-read-only"[^}]*\}/g, ""],
   [/(?<=(?:value|field \S+) of type )(?:struct \{.*\*structs\.Alias \}|structs\.\w+)/g, "a struct"],
   [/Initial Management Token/g, "Master Token"],
+  [/Consul CA Primary Cert/g, "Consul CA Root Cert"],
+  [/ACLs disabled, access is allowed by default/g, "Default behavior configured by ACLs"],
+  [/Matched L4 intention/g, "Matched intention"],
+  [/(?<=: )(\S+ =\S+ \S+ \((?:ID: \S+ )?Precedence: \d+), Action: (\w+)\)/g, "$2 $1)"],
 ];
 
 /** Takes an answer as text, with or without its headers. */

@@ -1,11 +1,12 @@
 /** Resolves secrets from a server's own catalog. A change of a token or a policy holds at once. */
 import { anonymous, type Caller } from "../../acl/acl.ts";
-import { unknownToken } from "../../acl/denial.ts";
+import { notBootstrapped, unknownToken } from "../../acl/denial.ts";
 import { hashSecret, hiddenSecret } from "../../acl/secrets.ts";
 import type { Consistency } from "../../api/store.ts";
 import type { Grants } from "../../catalog/model/acl-records.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import { type Subscription, topics } from "../../catalog/tables/watch.ts";
+import { isPrimary } from "../../config/acl.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import { CallerWatches } from "./caller-watches.ts";
@@ -97,10 +98,16 @@ export class CatalogResolver implements Resolver {
       const caller = this.#find(secret);
       if (caller !== undefined) return caller;
       const grants = this.#grantsOf(secret);
+      if (grants === undefined && this.#awaitsBootstrap()) throw notBootstrapped();
       if (grants === undefined || hasExpired(grants.token, this.#options.clock)) throw unknownToken();
       await this.#callers.of(grants);
     }
     throw permissionsKeepChanging();
+  }
+
+  #awaitsBootstrap(): boolean {
+    const { catalog, config } = this.#options;
+    return isPrimary(config) && catalog.evaluate({ kind: "aclResetIndex" }).answer === 0;
   }
 
   /** Also undefined while long rules are not compiled. */

@@ -19,6 +19,7 @@ import { type ReadBody, readReplies, readWhole } from "../../rpc/codec.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError, type ErrorCode, messageOf, noKnownServers, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import { isConsulMethod } from "./consul-methods.ts";
 import type { ServerList } from "./server-list.ts";
 import type { ValueReader } from "../../codec/value-stream.ts";
 
@@ -94,6 +95,8 @@ export class ServerCalls {
       const refused = refusal?.();
       if (refused !== undefined) throw refused;
       if (server === undefined) throw noServers();
+      if (!isConsulMethod(method) && servers.runsConsul(server))
+        throw new AgentError("unknown-method", { message: `rpc: can't find method ${method}: ${server.name} runs Consul` });
       try {
         const options = { timeout, ...(cancel === undefined ? {} : { cancel }) };
         const reply = await client.receive(server.address, method, args, readBody, options);

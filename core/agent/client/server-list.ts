@@ -20,6 +20,7 @@ export interface KnownServer {
   readonly name: string;
   /** The address of the server port. */
   readonly address: Address;
+  readonly isProconsul?: boolean;
 }
 
 export interface ServerListOptions {
@@ -53,8 +54,8 @@ export class ServerList {
   readonly #options: ServerListOptions;
   #servers: KnownServer[] = [];
   #timer: Timer | undefined;
-  /** The keys of the servers that gossip names. */
-  #named: ReadonlySet<string> = new Set();
+  /** The servers that gossip names, by their keys. */
+  #named: ReadonlyMap<string, KnownServer> = new Map();
   readonly #answered = new WeakSet<KnownServer>();
   readonly #verifying = new Set<KnownServer>();
   readonly #stopping = new CancelSource();
@@ -90,7 +91,7 @@ export class ServerList {
    */
   set(servers: readonly KnownServer[]): void {
     const { logger, random } = this.#options;
-    this.#named = new Set(servers.map(keyOf));
+    this.#named = new Map(servers.map((server) => [keyOf(server), server]));
     const known = new Set(this.#servers.map(keyOf));
     const behind = this.#servers.findLastIndex((server) => this.#answered.has(server)) + 1;
     for (const server of servers) {
@@ -101,6 +102,11 @@ export class ServerList {
     }
     for (const server of this.#servers) if (!this.#named.has(keyOf(server))) void this.#verifyGone(server);
     if (this.#timer === undefined && this.#servers.length > 0) this.#arm();
+  }
+
+  /** True if gossip says so now. The program at an address changes when a cluster moves. */
+  runsConsul(server: KnownServer): boolean {
+    return this.#named.get(keyOf(server))?.isProconsul === false;
   }
 
   /** Called when a server has answered a call. */

@@ -9,7 +9,7 @@ import type { Indexed } from "../model/records.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 
-export const rootName = "Consul CA Root Cert";
+export const rootName = "Consul CA Primary Cert";
 
 /** False if there is one already. Of several servers that try at once, the first wins. */
 export function createCa(tables: Tables, index: LogIndex, fields: EarlyCaFields): boolean {

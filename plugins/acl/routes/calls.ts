@@ -1,4 +1,5 @@
 /** The way of a request to the administration of ACLs, and of its result back. */
+import type { Rpc } from "../../../core/agent/extension.ts";
 import { type Blocking, type Json, type LogIndex, waitOf } from "../../../core/plugin/mod.ts";
 import {
   type ApiContext,
@@ -14,6 +15,7 @@ import type { AclAdminApi, AclRequest } from "../requests.ts";
 
 export interface RouteContext extends ApiContext {
   readonly admin: AclAdminApi;
+  readonly rpc: Pick<Rpc, "call">;
 }
 
 export function perform<Request extends AclRequest>({ agent, admin }: RouteContext, request: HttpRequest, asked: Request) {

@@ -8,6 +8,7 @@ import {
   keepsTokens,
   readKey,
   type TokenRecord,
+  withOneFilter,
 } from "../../../core/agent/extension.ts";
 import type { QueryOf } from "../../../core/plugin/mod.ts";
 import {
@@ -26,7 +27,8 @@ import {
   serveShared,
   textReply,
 } from "../../http/extension.ts";
-import { linkedRecords } from "../linked-records.ts";
+import { expansionCall, expansionOf } from "../expansion.ts";
+import type { RouteContext } from "./calls.ts";
 import { listedJson, recordJson } from "./json.ts";
 
 const shared = { showConsistency: false, errorsCarryIndex: true } as const;
@@ -65,18 +67,19 @@ export function readList(context: ApiContext, request: HttpRequest, table: AclTa
     authMethods: { kind: "aclAuthMethods" },
     bindingRules: { kind: "aclBindingRules", authMethod },
   };
+  const query = queries[table];
   const write = (record: AclRecords[AclTable]): string => jsonInOrder(listedJson(table, record));
   return serveShared<AclListKind>(context, request, {
     ...shared,
     parameters: parametersOf(context, request, table),
-    query: queries[table],
+    query: query.kind === "aclTokens" ? withOneFilter(query) : query,
     list: { write },
   });
 }
 
-/** Answers `?expanded` with several reads, so that it also works under servers of Consul 1.8. */
-export async function readExpanded(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
-  const { store, config } = context.agent;
+/** Answers `?expanded`. The token is read first, because only that read can block. */
+export async function readExpanded(context: RouteContext, request: HttpRequest): Promise<HttpReply> {
+  const { store, config, tokens } = context.agent;
   const { options, blocking } = parametersOf(context, request, "tokens");
   const query = { kind: "aclToken", id: request.rest } as const;
   const { cancel: _, ...asked } = options;
@@ -89,15 +92,17 @@ export async function readExpanded(context: ApiContext, request: HttpRequest): P
     const reply = missing("token");
     return { ...reply, headers: [...reply.headers, ...metaHeaders(meta)] };
   }
-  const { policies, roles } = await linkedRecords(store, token, options);
+  const { policies, roles, defaultPolicy, downPolicy, resolvedBy } =
+    (await context.rpc.call(expansionCall(token.id), { ...options, token: tokens.toSend(options.token) })) ??
+    (await expansionOf(token, { store, config }, options));
   const expanded = {
     ExpandedPolicies: policies.map((policy) => recordJson("policies", policy)),
     ExpandedRoles: roles.length === 0 ? null : roles.map((role) => recordJson("roles", role)),
     NamespaceDefaultPolicyIDs: null,
     NamespaceDefaultRoleIDs: null,
-    AgentACLDefaultPolicy: config.acl.defaultPolicy,
-    AgentACLDownPolicy: config.acl.downPolicy,
-    ResolvedByAgent: config.nodeName,
+    AgentACLDefaultPolicy: defaultPolicy,
+    AgentACLDownPolicy: downPolicy,
+    ResolvedByAgent: resolvedBy,
     ...recordJson("tokens", token),
   };
   return jsonReply(jsonInOrder(expanded), isPretty(request, context.agent), 200, metaHeaders(meta));

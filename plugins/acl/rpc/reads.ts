@@ -23,7 +23,7 @@ import {
   wireNames,
 } from "../../../core/agent/extension.ts";
 import { type Clock, inTurns, type LogIndex, rejected, utf8 } from "../../../core/plugin/mod.ts";
-import { linkedRecords } from "../linked-records.ts";
+import { encodeExpansion, expansionOf } from "../expansion.ts";
 import type { AclAdminApi, GrantsSource } from "../requests.ts";
 
 export function aclReadHandlers(
@@ -58,18 +58,10 @@ function tokenHandler(served: HandlerContext): RpcHandler {
     const options = { consistency, token, datacenter: requestDatacenter(args), cancel: call.cancel };
     const { answer } = await served.store.read<"aclToken">({ kind: "aclToken", id: args.text("TokenID") }, options);
     if (answer === undefined) throw rejected("token does not exist: ACL not found");
-    const { datacenter, nodeName, acl } = served.config();
-    const whole = { ...reply, SourceDatacenter: options.datacenter || datacenter };
+    const config = served.config();
+    const whole = { ...reply, SourceDatacenter: options.datacenter || config.datacenter };
     if (!args.flag("Expanded")) return whole;
-    const { policies, roles } = await linkedRecords(served.store, answer, options);
-    return {
-      ...whole,
-      ExpandedPolicies: policies.map((policy) => encodeAclRecord("policies", policy)),
-      ExpandedRoles: roles.length === 0 ? null : roles.map((role) => encodeAclRecord("roles", role)),
-      AgentACLDefaultPolicy: acl.defaultPolicy,
-      AgentACLDownPolicy: acl.downPolicy,
-      ResolvedByAgent: nodeName,
-    };
+    return { ...whole, ...encodeExpansion(await expansionOf(answer, { store: served.store, config }, options)) };
   };
 }
 

@@ -25,6 +25,7 @@ import {
   type LogIndex,
   messageOf,
   type Millis,
+  sameData,
   type Timer,
 } from "../../../core/plugin/mod.ts";
 import type { CaProvider } from "./provider.ts";
@@ -124,11 +125,15 @@ export class CaRoutine implements LeaderRoutine {
     return { root: { ...root, clusterId: answer.trustDomain.replace(/\..*/, "") }, index: meta.index };
   }
 
-  /** Undefined if the intermediate is missing, of another root, or past half of its lifetime. */
+  /**
+   * Undefined if the intermediate is missing, of another root, past half of its lifetime, or has
+   * another kind of key than the configuration names.
+   */
   async #keptUnder(root: CaRoot, ca: CaRecord | undefined): Promise<Credential | undefined> {
     const { certificates, clock } = this.#options.provider.tools();
     if (ca?.root.id !== root.id || ca.root.clusterId !== root.clusterId || ca.intermediate === "") return undefined;
-    const { notBefore, notAfter } = await certificates.describe(ca.intermediate);
+    const { notBefore, notAfter, keyKind } = await certificates.describe(ca.intermediate);
+    if (!sameData(keyKind, settingsOf(ca.configuration).keyKind)) return undefined;
     return clock.wall() < (notBefore + notAfter) / 2 ? { cert: ca.intermediate, key: ca.key } : undefined;
   }
 

@@ -9,7 +9,6 @@ import {
   rootName,
   settingsOf,
   trustDomainFor,
-  validFor,
   withColons,
 } from "../../../core/agent/extension.ts";
 import {
@@ -20,6 +19,7 @@ import {
   type EpochMillis,
   messageOf,
   type Millis,
+  sameData,
   toHex,
   type Validity,
 } from "../../../core/plugin/mod.ts";
@@ -31,7 +31,6 @@ export interface CaDependencies {
   readonly clock: Pick<Clock, "wall">;
 }
 
-const rootDays = 3650;
 /** JSON has a root's serial as a number, so it stays below 2^53. */
 const rootSerialBytes = 6;
 /** Consul's seven days. */
@@ -47,11 +46,12 @@ export async function newCa(tools: CaDependencies, clusterId: string, configurat
   return { root: await rootOf(tools, { clusterId, cert }), key, intermediate: "", retired: [], configuration };
 }
 
-/** Rotates the root if the configuration names another one. Rejects with `rejected`. */
+/** Rotates the root if its key, certificate or kind of key changes. Rejects with `rejected`. */
 export async function reconfigured(tools: CaDependencies, before: CaRecord, configuration: CaConfiguration): Promise<CaFields> {
   const [old, next] = [settingsOf(before.configuration), settingsOf(configuration)];
   const isSecondary = before.intermediate !== "";
-  if (isSecondary || (old.privateKey === next.privateKey && old.rootCert === next.rootCert)) return { ...before, configuration };
+  const hasSameRoot = old.privateKey === next.privateKey && old.rootCert === next.rootCert && sameData(old.keyKind, next.keyKind);
+  if (isSecondary || hasSameRoot) return { ...before, configuration };
   const made = await newCa(tools, before.root.clusterId, configuration);
   if (made.root.id === before.root.id) return { ...before, configuration };
   if (!old.crossSigns && !configuration.isForced)
@@ -60,7 +60,7 @@ export async function reconfigured(tools: CaDependencies, before: CaRecord, conf
         "ForceWithoutCrossSigningSet but this may cause disruption - see documentation for more.",
     );
   const now = tools.clock.wall();
-  if (!old.crossSigns) return succeeding(before, made, now);
+  if (configuration.isForced) return succeeding(before, made, now);
   // The last leaf that carries the signature is made just before the old root goes.
   const validity = lasting(now, Math.max(crossSignatureMin, overlapOf(before, made) + next.leafTtl));
   const bridge = await tools.certificates.crossSign({ cert: before.root.cert, key: before.key }, made.root.cert, validity);
@@ -123,14 +123,14 @@ function overlapOf(before: CaFields, after: CaFields): Millis {
 async function credentialFor(
   tools: CaDependencies,
   clusterId: string,
-  { privateKey, rootCert, keyKind }: CaSettings,
+  { privateKey, rootCert, keyKind, rootTtl }: CaSettings,
 ): Promise<Credential> {
   const { certificates, crypto, clock } = tools;
   const keys = await (privateKey === "" ? certificates.createKeys(keyKind) : certificates.readKey(privateKey));
   const now = clock.wall();
   if (rootCert === "") {
     const serial = `01${toHex(crypto.randomBytes(rootSerialBytes))}`;
-    const fields = { ...newAuthorityNames(tools, clusterId, "pri"), ...validFor({ now, days: rootDays }), serial };
+    const fields = { ...newAuthorityNames(tools, clusterId, "pri"), ...lasting(now, rootTtl), serial };
     return certificates.createAuthority(fields, keys);
   }
   // Anybody may read the roots, so a key in the same text would be public.

@@ -90,9 +90,8 @@ function reasonOf(deciding: Intention | undefined, acl: AclConfig): string {
   if (deciding?.jwt?.Providers)
     return `Matched intention that demands a JWT, which a connection lacks: ${intentionText(deciding)}`;
   if (deciding !== undefined)
-    return `Matched ${deciding.permissions.length > 0 ? "L7 " : ""}intention: ${intentionText(deciding)}`;
-  if (acl.intentionPolicy !== "") return "Default intention policy";
-  return acl.isEnabled ? "Default behavior configured by ACLs" : "ACLs disabled, access is allowed by default";
+    return `Matched ${deciding.permissions.length > 0 ? "L7" : "L4"} intention: ${intentionText(deciding)}`;
+  return acl.intentionPolicy === "" ? "Default behavior configured by ACLs" : "Default intention policy";
 }
 
 function badRequest(reason: string): HttpError {

@@ -7,7 +7,7 @@ import { agentServiceJson } from "../shapes.ts";
 /** Many requests may wait for one service, and each change at the agent wakes them all. */
 const known = new WeakMap<ServiceFields, string>();
 
-/** Returns up to sixteen hexadecimal digits, the same as Consul 1.8.7. */
+/** Returns up to sixteen hexadecimal digits, the same as Consul 1.21. */
 export function contentHash(fields: ServiceFields): string {
   const hash = known.get(fields) ?? formatHash(agentService(JSON.parse(agentServiceJson(fields))));
   known.set(fields, hash);
@@ -35,7 +35,7 @@ function map(item: Type): Type {
   return (value) => hashMap(Object.entries(membersOf(value)).map(([key, member]) => [key, item(member)]));
 }
 
-/** Fields of later versions, such as `Ports`, count only where they are present. */
+/** Other fields, such as `Ports`, count only where they are present. */
 function struct(name: string, fields: Readonly<Record<string, Type>>): Type {
   return (value) => {
     const members = membersOf(value);
@@ -54,23 +54,48 @@ const exposePath = struct("ExposePath", {
 });
 const upstream = struct("Upstream", {
   DestinationType: string,
+  DestinationPartition: string,
   DestinationNamespace: string,
+  DestinationPeer: string,
   DestinationName: string,
   Datacenter: string,
   LocalBindAddress: string,
   LocalBindPort: int,
+  LocalBindSocketPath: string,
+  LocalBindSocketMode: string,
   Config: map(anything),
   MeshGateway: meshGateway,
+  CentrallyConfigured: bool,
+});
+const envoyExtension = struct("EnvoyExtension", {
+  Name: string,
+  Required: bool,
+  Arguments: map(anything),
+  ConsulVersion: string,
+  EnvoyVersion: string,
+});
+const accessLogs = struct("AccessLogsConfig", {
+  Enabled: bool,
+  DisableListenerLogs: bool,
+  Type: string,
+  Path: string,
+  JSONFormat: string,
+  TextFormat: string,
 });
 const proxy = struct("AgentServiceConnectProxyConfig", {
+  EnvoyExtensions: list(envoyExtension),
   DestinationServiceName: string,
   DestinationServiceID: string,
   LocalServiceAddress: string,
   LocalServicePort: int,
+  LocalServiceSocketPath: string,
+  Mode: string,
+  TransparentProxy: pointer(struct("TransparentProxyConfig", { OutboundListenerPort: int, DialedDirectly: bool })),
   Config: map(anything),
   Upstreams: list(upstream),
   MeshGateway: meshGateway,
   Expose: struct("ExposeConfig", { Checks: bool, Paths: list(exposePath) }),
+  AccessLogs: pointer(accessLogs),
 });
 const agentService = struct("AgentService", {
   Kind: string,
@@ -80,6 +105,7 @@ const agentService = struct("AgentService", {
   Meta: map(string),
   Port: int,
   Address: string,
+  SocketPath: string,
   TaggedAddresses: map(struct("ServiceAddress", { Address: string, Port: int })),
   Weights: struct("AgentWeights", { Passing: int, Warning: int }),
   EnableTagOverride: bool,
@@ -88,4 +114,5 @@ const agentService = struct("AgentService", {
   ContentHash: string,
   Proxy: pointer(proxy),
   Connect: pointer(struct("AgentServiceConnect", { Native: bool, SidecarService: anything })),
+  PeerName: string,
 });

@@ -67,7 +67,7 @@ function services(context: ApiContext, request: HttpRequest, parameters: ReadPar
     query: { kind: "serviceDump", filter },
     parameters,
     ...renderers<CheckedInstance>((found, meta, pretty) =>
-      renderedList(summaries(found), meta, summaryList, { pretty, consistency: undefined }),
+      renderedList(summaries(found), meta, serviceList, { pretty, consistency: undefined }),
     ),
   });
 }
@@ -89,6 +89,10 @@ function gatewayServices(context: ApiContext, request: HttpRequest, parameters: 
 }
 
 const summaryList = { write: (summary: Summary): string => jsonInOrder(summaryFields(summary)) };
+const serviceList = {
+  write: (summary: Summary): string =>
+    jsonInOrder({ ...summaryFields(summary), ConnectedWithProxy: summary.isTransparent !== undefined }),
+};
 
 function overview(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
   return serveShared<"nodeDump">(context, request, {

@@ -8,8 +8,12 @@ import { rowsBetweenPauses, sorted } from "../../../core/types/steps.ts";
 /** One service in the list of services. */
 export interface Summary {
   readonly name: string;
-  /** The kind of the last instance. */
+  /** Those of the last instance. */
   kind: string;
+  datacenter: string;
+  isNative: boolean;
+  /** Whether all proxies for the service are transparent. Undefined if it has none. */
+  readonly isTransparent?: boolean | undefined;
   readonly tags: Set<string>;
   /** The node of each instance. A node occurs several times if it has several instances. */
   readonly nodes: string[];
@@ -31,12 +35,18 @@ type Summaries = Generator<Summary | undefined, void, undefined>;
  */
 export function* summaries(instances: Iterable<CheckedInstance | undefined>): Summaries {
   const byName = new Map<string, Summary>();
+  const transparent = new Map<string, boolean>();
   let seen = 0;
   for (const instance of instances) {
     if (instance === undefined || ++seen % rowsBetweenPauses === 0) yield undefined;
-    if (instance !== undefined) addTo(summaryOf(byName, instance.service.service), instance);
+    if (instance === undefined) continue;
+    const { service } = instance;
+    addTo(summaryOf(byName, service.service), instance);
+    const target = destinationOf(service);
+    if (target !== undefined)
+      transparent.set(target, transparent.get(target) !== false && service.proxy?.["Mode"] === "transparent");
   }
-  yield* inOrder(byName);
+  for (const summary of inOrder(byName)) yield summary && { ...summary, isTransparent: transparent.get(summary.name) };
 }
 
 /** Likewise for the services behind a gateway. DNS finds an ingress gateway in each of `zones`. */
@@ -59,6 +69,8 @@ function summaryOf(byName: Map<string, Summary>, name: string): Summary {
     summary = {
       name,
       kind: "",
+      datacenter: "",
+      isNative: false,
       tags: new Set(),
       nodes: [],
       proxyFor: new Set(),
@@ -75,9 +87,11 @@ function* inOrder(byName: ReadonlyMap<string, Summary>): Summaries {
   yield* yield* sorted([...byName.values()], (left, right) => compareAsUtf8(left.name, right.name));
 }
 
-function addTo(summary: Summary, { node: { node: name }, service, checks }: CheckedInstance): void {
+function addTo(summary: Summary, { node, service, checks }: CheckedInstance): void {
   summary.kind = service.kind;
-  summary.nodes.push(name);
+  summary.datacenter = node.datacenter;
+  summary.isNative = service.connectNative;
+  summary.nodes.push(node.node);
   for (const tag of service.tags) summary.tags.add(tag);
   const target = destinationOf(service);
   if (target !== undefined) summary.proxyFor.add(target);
@@ -86,11 +100,13 @@ function addTo(summary: Summary, { node: { node: name }, service, checks }: Chec
   for (const { status } of checks) summary.checks.set(status, (summary.checks.get(status) ?? 0) + 1);
 }
 
-/** The fields of a summary, in the order of Consul 1.8. */
-export function summaryFields({ name, kind, tags, nodes, proxyFor, sources, checks, addresses }: Summary): JsonObject {
+/** The fields that all lists have. `ProxyFor` is for clients of Consul 1.8. */
+export function summaryFields(summary: Summary): JsonObject {
+  const { name, kind, tags, nodes, proxyFor, sources, checks, addresses } = summary;
   return {
     ...(kind !== "" && { Kind: kind }),
     Name: name,
+    Datacenter: summary.datacenter,
     Tags: tags.size === 0 ? null : [...tags].sort(compareAsUtf8),
     Nodes: nodes.length === 0 ? null : nodes,
     InstanceCount: nodes.length,
@@ -100,6 +116,8 @@ export function summaryFields({ name, kind, tags, nodes, proxyFor, sources, chec
     ChecksCritical: checks.get("critical") ?? 0,
     ExternalSources: sources.size === 0 ? null : [...sources],
     GatewayConfig: addresses.size === 0 ? {} : { Addresses: [...addresses] },
+    TransparentProxy: summary.isTransparent === true,
+    ConnectNative: summary.isNative,
   };
 }
 

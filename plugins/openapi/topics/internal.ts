@@ -31,8 +31,10 @@ const summaryFields: Fields = {
   ...each("InstanceCount ChecksPassing ChecksWarning ChecksCritical", integer),
   GatewayConfig: object({ "Addresses?": strings }),
 };
+/** Consul 1.8 lacks these. */
+const laterFields: Fields = { "Datacenter?": string, ...each("TransparentProxy? ConnectNative? ConnectedWithProxy?", boolean) };
 const summaries = json(
-  orNull(list(named("ServiceSummary", "The sum of the instances of a service.", object(summaryFields)))),
+  orNull(list(named("ServiceSummary", "The sum of the instances of a service.", object({ ...summaryFields, ...laterFields })))),
   "The services.",
 );
 

@@ -396,8 +396,8 @@ Telemetry:
     labels as tags.
   telemetry.dogstatsd_tags: Tags, such as `env:prod`, that DogStatsD gets with every metric.
   telemetry.metrics_prefix: The first part of the name of every [metric](metrics.md).
-  telemetry.disable_hostname: Leaves the host name out of the names of gauges. They have it only if
-    Prometheus or another receiver of metrics is configured.
+  telemetry.disable_hostname: Leaves the host name out of the names of gauges. It is true by default
+    in an agent from `createAgent`.
   telemetry.prefix_filter: Rules that keep or drop metrics by the beginning of their names, such as
     `+consul.raft` and `-consul.http`. The longest matching prefix decides.
   telemetry.filter_default: Keeps the metrics that no rule of `telemetry.prefix_filter` matches.

@@ -129,6 +129,21 @@ describe("the leader's work for the CA", () => {
     assert.deepEqual([promoted.root.clusterId, promoted.retired.at(-1)?.root.id], [clusterId, primary.record.root.id]);
   });
 
+  it("a secondary has a new key signed when its configuration names another kind, and keeps the root", async () => {
+    const clock = new VirtualClock();
+    const primary = new Leader(clock);
+    const secondary = new Leader(clock, primary);
+    await primary.provider.prepare();
+    secondary.routine.start();
+    await primary.round(clock, 1000);
+    await secondary.provider.configure({ provider: "consul", config: { ...lifetimes, PrivateKeyBits: 384 }, isForced: false });
+    await primary.round(clock, 1000);
+    const { root, intermediate } = secondary.record;
+    assert.deepEqual([root.id, (await certificates.describe(intermediate)).keyKind.bits], [primary.record.root.id, 384]);
+    await primary.round(clock, 1000);
+    assert.equal(secondary.record.intermediate, intermediate);
+  });
+
   it("a secondary that is cut off signs nothing that outlives its own certificate", async () => {
     const clock = new VirtualClock();
     const primary = new Leader(clock);

@@ -21,7 +21,7 @@ async function sign(agent: Agent, names: Partial<Names> = {}, token = "") {
   return connectOf(agent).ca.sign(await certificates.createRequest(keys, fields), { token });
 }
 const rootsAt = async ({ store }: Agent) => (await store.read<"caRoots">({ kind: "caRoots" }, { consistency: "default" })).answer;
-const configure = (agent: Agent, config: Record<string, string | boolean>, isForced = false) =>
+const configure = (agent: Agent, config: Record<string, string | number | boolean>, isForced = false) =>
   connectOf(agent).ca.configure({ provider: "consul", config, isForced });
 
 describe("the certificate authority", () => {
@@ -87,6 +87,36 @@ describe("the certificate authority", () => {
     const { roots, activeId } = await rootsAt(agent);
     const active = roots.find(({ id }) => id === activeId);
     assert.deepEqual([roots.length, active?.cert, active?.intermediates], [2, RootCert, []]);
+  });
+
+  it("makes a root for each new kind of key, which the old root signs, and none for other changes", async () => {
+    await using agent = await createAgent({ config: { connect } });
+    let [before] = (await rootsAt(agent)).roots;
+    const kinds = [{ PrivateKeyType: "rsa", PrivateKeyBits: 2048 }, { PrivateKeyBits: 384 }, {}];
+    for (const [at, kind] of kinds.entries()) {
+      await configure(agent, kind);
+      await configure(agent, { PrivateKeyType: "ec", ...kind, LeafCertTTL: "5h", RootCertTTL: "9000h" });
+      const { roots, activeId } = await rootsAt(agent);
+      const active = roots.find(({ id }) => id === activeId)!;
+      const keyKind = { type: kind.PrivateKeyType ?? "ec", bits: kind.PrivateKeyBits ?? 256 };
+      assert.deepEqual([roots.length, active.keyKind], [at + 2, keyKind]);
+      const [leaf, bridge] = [new X509Certificate((await sign(agent)).cert), new X509Certificate(active.intermediates[0]!)];
+      assert.ok(leaf.verify(bridge.publicKey) && bridge.verify(new X509Certificate(before!.cert).publicKey));
+      before = active;
+    }
+  });
+
+  it("gives a new root the lifetime RootCertTTL, and no signature of the old one if the change is forced", async () => {
+    await using agent = await createAgent({ config: { connect: { ca_config: { root_cert_ttl: "9000h" } } } });
+    const active = async () => {
+      const { roots, activeId } = await rootsAt(agent);
+      const { notBefore, notAfter, intermediates } = roots.find(({ id }) => id === activeId)!;
+      return { hours: (notAfter - notBefore) / 3_600_000, intermediates };
+    };
+    assert.deepEqual(await active(), { hours: 9000, intermediates: [] });
+    await assert.rejects(configure(agent, { RootCertTTL: "100h" }), /root cert ttl: 100h0m0s, intermediate cert ttl: 8760h0m0s/);
+    await configure(agent, { PrivateKeyBits: 384, RootCertTTL: "10000h" }, true);
+    assert.deepEqual(await active(), { hours: 10_000, intermediates: [] });
   });
 
   it("comes back with a snapshot, and restarts after one from before its first use", async () => {

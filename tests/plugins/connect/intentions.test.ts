@@ -50,13 +50,13 @@ describe("intentions by names", () => {
       assert.equal(await verdict(/^Default intention policy/), false);
       assert.equal(await ask(`PUT ${exact}`, { Action: "allow", SourcePeer: "", DestinationPartition: "default" }), true);
       const first = await ask(`GET ${exact}`);
-      assert.equal(await verdict(/^Matched intention: ALLOW/), true);
+      assert.equal(await verdict(/^Matched L4 intention: \S+ => \S+ \(.*Precedence: 9, Action: ALLOW\)$/), true);
       await ask(`PUT ${exact}`, first);
       assert.deepEqual(await ask(`GET ${exact}`), first);
       await ask(`PUT ${exact}`, { Permissions: permissions });
       const { ID, Action, Permissions } = await ask(`GET ${exact}`);
       assert.deepEqual([ID, Action, Permissions], [undefined, undefined, permissions]);
-      assert.equal(await verdict(/^Matched L7 intention/), false);
+      assert.equal(await verdict(/^Matched L7 intention: .*, Permissions: \d\)$/), false);
       assert.deepEqual([await ask(`DELETE ${exact}`), await ask(`DELETE ${exact}`)], [true, true]);
       assert.equal(await ask(`GET ${exact}`), "404 Intention not found");
     });
@@ -94,7 +94,7 @@ describe("intentions by names", () => {
         { Name: "web", Peer: "east", Action: "allow" },
       ];
       await ask("PUT config", { ...head, Sources: [remote, { Name: "*", Action: "deny" }] });
-      assert.equal(await verdict(/^Matched intention: DENY default\/\*/), false);
+      assert.equal(await verdict(/^Matched L4 intention: default\/\* .*Action: DENY/), false);
       assert.deepEqual(await ask("GET connect/intentions/match?by=source&name=web").then(({ web }) => web.length), 1);
       await ask("PUT config", { ...head, Sources: [remote, local], JWT: { Providers: [{ Name: "okta" }] } });
       assert.equal(await authorized(/demands a JWT/), false);

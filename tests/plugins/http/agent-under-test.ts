@@ -152,10 +152,10 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
   const executor = { execute: () => Promise.reject(new Error("Only whole agents execute prepared queries")) };
   // Certificates need a server, so tests/plugins/connect asks for them.
   const connect = connectRoutes(context, {} as ConnectApi);
-  const admin = { perform: () => Promise.reject(new Error("ACLs are off in this test")) };
+  const aclsOff = () => Promise.reject(new Error("ACLs are off in this test"));
   const app = createApp(context, [
     ...connect,
-    ...aclRoutes({ ...context, admin }),
+    ...aclRoutes({ ...context, admin: { perform: aclsOff }, rpc: { call: aclsOff } }),
     ...queryRoutes({ ...context, executor }),
     ...extensions,
   ]);

@@ -1,0 +1,17 @@
+/** Which RPC methods Consul's servers have. They log an error for each call of another one. */
+
+/** The methods of any other service belong to a plugin. */
+const services: ReadonlySet<string> = new Set(
+  `ACL AutoConfig AutoEncrypt Catalog ConfigEntry ConnectCA Coordinate DiscoveryChain FederationState Health
+   Intention Internal KVS Operator PreparedQuery Session Status Txn`.split(/\s+/),
+);
+
+/** Our additions to those services. */
+const additions: ReadonlySet<string> = new Set(
+  `ACL.Denials ACL.Explain ACL.Suggest Health.ChecksSince Health.ServiceIndex Health.Subscribe Internal.Changes
+   KVS.History KVS.HistoryRules KVS.HistorySet Operator.TransferLeader`.split(/\s+/),
+);
+
+export function isConsulMethod(method: string): boolean {
+  return services.has(method.slice(0, method.indexOf("."))) && !additions.has(method);
+}

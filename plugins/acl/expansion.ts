@@ -1,0 +1,71 @@
+/** The expansion of a token: the records that it links to, and the settings that apply. */
+import {
+  type AclRecordKind,
+  aclRecordQuery,
+  type AclRecords,
+  type Call,
+  decodeAclRecord,
+  encodeAclRecord,
+  Fields,
+  type Link,
+  readCall,
+  type Struct,
+  structs,
+  type TokenRecord,
+} from "../../core/agent/extension.ts";
+import type { AgentConfig, ReadOptions, StoreApi } from "../../core/plugin/mod.ts";
+
+interface Expansion {
+  readonly roles: readonly AclRecords["roles"][];
+  /** Those of the token and of its roles. */
+  readonly policies: readonly AclRecords["policies"][];
+  readonly defaultPolicy: string;
+  readonly downPolicy: string;
+  /** The name of the agent that has these two settings. */
+  readonly resolvedBy: string;
+}
+
+/** Expands a token with the settings of this agent. */
+export async function expansionOf(
+  token: TokenRecord,
+  { store, config }: { readonly store: StoreApi; readonly config: AgentConfig },
+  options: ReadOptions,
+): Promise<Expansion> {
+  const linked = async <Table extends "policies" | "roles">(table: Table, links: readonly Link[]) => {
+    const found: AclRecords[Table][] = [];
+    for (const id of new Set(links.map((link) => link.id))) {
+      const { answer } = await store.read<AclRecordKind>(aclRecordQuery(table, id), options);
+      if (answer !== undefined) found.push(answer as AclRecords[Table]);
+    }
+    return found;
+  };
+  const roles = await linked("roles", token.roles);
+  const links = [token, ...roles].flatMap((holder) => holder.policies);
+  const { defaultPolicy, downPolicy } = config.acl;
+  return { roles, policies: await linked("policies", links), defaultPolicy, downPolicy, resolvedBy: config.nodeName };
+}
+
+export function encodeExpansion({ policies, roles, defaultPolicy, downPolicy, resolvedBy }: Expansion): Struct {
+  return {
+    ExpandedPolicies: policies.map((policy) => encodeAclRecord("policies", policy)),
+    ExpandedRoles: roles.length === 0 ? null : roles.map((role) => encodeAclRecord("roles", role)),
+    AgentACLDefaultPolicy: defaultPolicy,
+    AgentACLDownPolicy: downPolicy,
+    ResolvedByAgent: resolvedBy,
+  };
+}
+
+/** Asks a server to expand a token. The result is undefined from Consul 1.8, which cannot. */
+export function expansionCall(accessor: string): Call<Expansion | undefined> {
+  return readCall("ACL.TokenRead", { TokenID: accessor, TokenIDType: "accessor", Expanded: true }, (reply) => {
+    const fields = new Fields(reply);
+    if (fields.text("ResolvedByAgent") === "") return undefined;
+    return {
+      roles: structs(fields, "ExpandedRoles").map((role) => decodeAclRecord("roles", role)),
+      policies: structs(fields, "ExpandedPolicies").map((policy) => decodeAclRecord("policies", policy)),
+      defaultPolicy: fields.text("AgentACLDefaultPolicy"),
+      downPolicy: fields.text("AgentACLDownPolicy"),
+      resolvedBy: fields.text("ResolvedByAgent"),
+    };
+  });
+}
