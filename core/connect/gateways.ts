@@ -5,7 +5,7 @@ import { flag, int, list, struct, text } from "./entry-shapes.ts";
 export const gatewayKinds = ["ingress-gateway", "terminating-gateway"] as const;
 export type GatewayKind = (typeof gatewayKinds)[number];
 
-/** In place of a service's name: all typical services that have an instance. */
+/** In place of a service's name: all typical services that the gateway can reach. */
 export const wildcard = "*";
 
 /** Under Consul's key names. An empty field is absent. */

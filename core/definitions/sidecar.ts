@@ -24,8 +24,10 @@ export function sidecarOf(service: ServiceDefinition, portFor: (id: string) => n
   const servicePort = proxy["LocalServicePort"] || service.port || defaultPort(service.ports);
   const hasOwnTarget = proxy["LocalServiceAddress"] || proxy["LocalServicePort"];
   const socket = proxy["LocalServiceSocketPath"] || (hasOwnTarget ? undefined : service.socketPath);
+  const address = given.address || service.address;
+  const listener = formatAddress({ host: address || host, port });
   const usualChecks = [
-    checkDefinition({ name: "Connect Sidecar Listening", tcp: formatAddress({ host, port }), interval: listeningInterval }),
+    checkDefinition({ name: "Connect Sidecar Listening", tcp: listener, interval: listeningInterval }),
     checkDefinition({ name: `Connect Sidecar Aliasing ${serviceId}`, aliasService: serviceId }),
   ];
   return {
@@ -35,7 +37,7 @@ export function sidecarOf(service: ServiceDefinition, portFor: (id: string) => n
     port,
     kind: given.kind || "connect-proxy",
     name: given.name || sidecarName(service.name),
-    address: given.address || service.address,
+    address,
     tags: given.tags.length > 0 ? given.tags : service.tags,
     meta: Object.keys(given.meta ?? {}).length > 0 ? given.meta : service.meta,
     ...(service.locality && { locality: given.locality ?? service.locality }),

@@ -9,7 +9,7 @@ import { denial } from "../../core/agent/extension.ts";
 import {
   type Authorizer,
   type AclApi,
-  AgentError,
+  type AgentError,
   actionOf,
   type Caller,
   type Crypto,

@@ -20,7 +20,7 @@ async function register(agent: RunningAgent, name: string): Promise<void> {
   await put(agent, "service/register", {
     Name: name,
     Port: 80,
-    Address: "10.0.0.1",
+    Address: "127.0.0.1",
     Tags: ["grün"],
     Meta: { a: "b" },
     Checks,

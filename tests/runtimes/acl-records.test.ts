@@ -109,6 +109,14 @@ describe("the records of ACLs", () => {
       assert.deepEqual([shown["ExpandedPolicies"], shown["ExpandedRoles"], shown.SecretID], [[policy], [role], "<hidden>"]);
     }));
 
+  it("give a token a lifetime of years, as Consul does since 1.16", () =>
+    withAgent(async (call) => {
+      const token = await call("PUT token", { ExpirationTTL: "876000h" });
+      assert.equal(Date.parse(String(token["ExpirationTime"])) - Date.parse(String(token["CreateTime"])), 876_000 * 3_600_000);
+      assert.deepEqual(await call("GET token/self", undefined, token.SecretID), token);
+      await assert.rejects(call("PUT token", { ExpirationTime: "9999-01-01T00:00:00Z" }), /cannot be more than/);
+    }));
+
   it("hide the secrets in a long list, and the placeholder is no secret (CVE-2019-8336)", () =>
     withAgent(async (call, agent) => {
       const reader = await tokenWith(agent.fetch, 'acl = "read"');

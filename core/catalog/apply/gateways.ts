@@ -56,13 +56,14 @@ export interface Gateways {
 export function gatewaysOf(tables: Tables, service: string, kind: GatewayKind): Gateways {
   const naming = tables.configEntries.by("named", foldedKey(service), kind);
   const open = tables.configEntries.by("named", wildcard, kind);
-  const entries = open.length > 0 && isUnderWildcard(tables, service) ? [...new Set([...naming, ...open])] : naming;
+  const entries = open.length > 0 && isUnderWildcard(tables, service, kind) ? [...new Set([...naming, ...open])] : naming;
   entries.sort((left, right) => compareAsUtf8(foldedKey(left.entry.Name), foldedKey(right.entry.Name)));
   const deciding = [...entries.map(({ entry }) => entry.Name), ...(open.length > 0 ? [service] : [])];
+  const inMesh = open.length > 0 && kind === "ingress-gateway" ? [topics.connect(service)] : [];
   return {
     entries,
-    wakes: [topics.gatewaysOf(service), topics.gatewaysOf(wildcard), ...deciding.map(topics.instances)],
-    indexed: [topics.gateways, ...deciding.map(topics.service), ...(deciding.length > 0 ? [topics.extinctions] : [])],
+    wakes: [topics.gatewaysOf(service), topics.gatewaysOf(wildcard), ...deciding.map(topics.instances), ...inMesh],
+    indexed: [topics.gateways, ...deciding.map(topics.service), ...inMesh, ...(deciding.length > 0 ? [topics.extinctions] : [])],
   };
 }
 
@@ -98,11 +99,12 @@ function* linkRecords(
 
 /** The wildcard of a listener stands only for services with the listener's protocol. */
 function* expanded(tables: Tables, wildcards: readonly GatewayLink[]): Steps<readonly GatewayLink[]> {
-  if (wildcards.length === 0) return [];
+  const kind = wildcards[0]?.GatewayKind;
+  if (kind === undefined) return [];
   const names = new Set<string>();
   for (const [at, row] of tables.services.rows().entries()) {
     if (at % rowsBetweenPauses === 0) yield;
-    if (isTypical(row)) names.add(row.service);
+    if (matchesWildcard(tables, row, kind)) names.add(row.service);
   }
   const links: GatewayLink[] = [];
   const find = entryFinder(tables);
@@ -115,17 +117,19 @@ function* expanded(tables: Tables, wildcards: readonly GatewayLink[]): Steps<rea
   return links;
 }
 
-function isUnderWildcard(tables: Tables, service: string): boolean {
+function isUnderWildcard(tables: Tables, service: string, kind: GatewayKind): boolean {
   let isFound = false;
   tables.services.scanBy("name", `${foldedKey(service)}\0`, (row) => {
-    isFound = isTypical(row);
+    isFound = matchesWildcard(tables, row, kind);
     return !isFound;
   });
   return isFound;
 }
 
-function isTypical({ kind, service }: ServiceRecord): boolean {
-  return kind === "" && service !== "consul";
+/** Ingress gateways reach only services in the mesh, and terminating ones no native instance. */
+function matchesWildcard(tables: Tables, { kind, service, connectNative }: ServiceRecord, gateway: GatewayKind): boolean {
+  if (kind !== "" || service === "consul") return false;
+  return gateway === "ingress-gateway" ? tables.services.hasBy("connect", foldedKey(service)) : !connectNative;
 }
 
 function isWildcard({ Service }: GatewayLink): boolean {

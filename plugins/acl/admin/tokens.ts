@@ -19,7 +19,8 @@ type Token = AclFields<"tokens">;
 type Draft = Extract<AclDraft, { readonly table: "tokens" }>;
 
 const ttlMin: Millis = 60_000;
-const ttlMax: Millis = 24 * 3_600_000;
+/** About the longest duration of Go, which is the limit since Consul 1.16. */
+const ttlMax: Millis = 292 * 8760 * 3_600_000;
 
 export function checkedToken(options: RecordOptions, draft: Draft): Token {
   return draft.isNew === true || draft.record.id === "" ? created(options, draft) : replaced(options, draft);

@@ -2,6 +2,7 @@
  * Runs tests/cases/connect against the catalog, and tests what is too large for a script.
  *
  *   write KIND NAME [HCL]      delete KIND NAME       register NAME [KIND]      deregister NAME
+ *   native NAME                proxy NAME             registers NAME-proxy for NAME
  *   chain NAME [HCL]           overrides, and compile_dc
  *   links GATEWAY              connect NAME           ingress NAME
  *
@@ -29,6 +30,11 @@ function commandOf(line: string): Command | undefined {
   if (verb === "write") return { kind: "configEntryPut", entry: parseEntry({ Kind: first, Name: second, ...hcl(rest) }) };
   if (verb === "delete") return { kind: "configEntryDelete", entryKind: first as EntryKind, name: second };
   if (verb === "register") return registration("n1", { service: serviceFields(first, { kind: second }) });
+  if (verb === "native") return registration("n1", { service: serviceFields(first, { connectNative: true }) });
+  if (verb === "proxy") {
+    const fields = { kind: "connect-proxy", port: 1, proxy: { DestinationServiceName: first } };
+    return registration("n1", { service: serviceFields(`${first}-proxy`, fields) });
+  }
   return verb === "deregister" ? { kind: "deregister", node: "n1", serviceId: first, checkId: undefined, now: 0 } : undefined;
 }
 
