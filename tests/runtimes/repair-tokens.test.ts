@@ -108,14 +108,14 @@ describe("a repair with ACLs", () => {
     for (const token of ["", ...(await Promise.all(narrow.map((rules) => tokenWith(server.fetch, rules))))]) {
       const answers = new Set(await Promise.all(paths.map((path) => ask(token, `GET on/${path}`))));
       assert.equal(answers.size, 1, [...answers].join("\n"));
-      assert.match([...answers].join(), /^403 .*or there is no such node or check$/);
+      assert.match([...answers].join(), /^403 .*or there is no such node or check\. The anonymous token/);
     }
     for (const path of paths.slice(1)) assert.match(await ask(managementSecret, `GET on/${path}`), /^404/);
   });
 
   it("is denied at the owner's own API without the name of a hidden service", async () => {
     for (const line of ["GET check/runs/service:x", "GET on/shop-1/check/runs/service:x", "GET service/x"])
-      assert.match(await ask("", line, owner), /^403 .*lacks permission 'service:read'$/);
+      assert.match(await ask("", line, owner), /^403 .*lacks permission 'service:read'\. The anonymous token/);
   });
 
   it("begins no maintenance that the owner could not put into the catalog", async () => {
