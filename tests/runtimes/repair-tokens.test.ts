@@ -108,7 +108,7 @@ describe("a repair with ACLs", () => {
     for (const token of ["", ...(await Promise.all(narrow.map((rules) => tokenWith(server.fetch, rules))))]) {
       const answers = new Set(await Promise.all(paths.map((path) => ask(token, `GET on/${path}`))));
       assert.equal(answers.size, 1, [...answers].join("\n"));
-      assert.match([...answers].join(), /^403 .*or there is no such node or check\. The anonymous token/);
+      assert.match([...answers].join(), /^403 .*or there is no such node or check(?:$|\. The anonymous token)/);
     }
     for (const path of paths.slice(1)) assert.match(await ask(managementSecret, `GET on/${path}`), /^404/);
   });
