@@ -61,7 +61,7 @@ export { withTimeout } from "../time/with-timeout.ts";
 export { type Cancel, clientGone, unlessCancelled } from "../types/cancel.ts";
 
 // Long work in short turns, so that other requests do not wait for it.
-export { inTurns, SharedTurns, Turns } from "../time/turns.ts";
+export { inTurns, piecesInTurns, SharedTurns, Turns } from "../time/turns.ts";
 export { collected, filtered, sorted, type Steps, visitAll } from "../types/steps.ts";
 
 // Limits on the work and the memory that callers may cause.
@@ -88,3 +88,4 @@ export { isObject, type Json, type JsonObject, type StringMap, withoutEmpty } fr
 export { joinKeyPath } from "../types/key-path.ts";
 export { oneLine } from "../types/one-line.ts";
 export { sameData } from "../types/same.ts";
+export { isSecureUrl } from "../types/secure-url.ts";

@@ -118,6 +118,7 @@ export interface SnapshotTarget {
   write(name: string, content: Bytes, cancel: Cancel): Promise<void>;
   /** Returns what is stored, and not a copy from a cache: the schedule verifies this. */
   read(name: string, cancel: Cancel): Promise<Bytes>;
+  /** Rejects with the code `rejected` while the target retains the file. That is no failure. */
   remove(name: string, cancel: Cancel): Promise<void>;
 }
 

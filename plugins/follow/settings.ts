@@ -1,5 +1,5 @@
 /** The block `follow` of the configuration. */
-import { AgentError, isObject, type Json } from "../../core/plugin/mod.ts";
+import { AgentError, isObject, isSecureUrl, type Json } from "../../core/plugin/mod.ts";
 
 export interface FollowSettings {
   /** A URL without a slash at its end. */
@@ -12,7 +12,6 @@ export interface FollowSettings {
 }
 
 const keys = ["address", "token", "kv_prefixes", "services"];
-const loopback = /^(?:localhost|127(?:\.\d+){3}|\[::1\])$/;
 
 /** Undefined without the block. Throws `config-invalid`, and never quotes the address or token. */
 export function parseSettings(section: unknown): FollowSettings | undefined {
@@ -38,7 +37,7 @@ function addressOf(address: unknown): string {
   const url = typeof address === "string" && URL.canParse(address) ? new URL(address) : undefined;
   if (url === undefined || !["http:", "https:"].includes(url.protocol) || url.username + url.password + url.search + url.hash)
     throw invalid('address must be a URL such as "https://consul.example.com:8501", without a user or a query');
-  if (url.protocol === "http:" && !loopback.test(url.hostname))
+  if (!isSecureUrl(url))
     throw invalid("address must begin with https:// unless it is a loopback address, because the token is sent there");
   return url.origin + url.pathname.replace(/\/+$/, "");
 }

@@ -4,8 +4,6 @@ import { AgentError, type Crypto, clientGone, type Host, uuid } from "../../core
 
 /** A snapshot has the secrets of all tokens. */
 const ownerOnly = 0o600;
-/** Follows the prefix in the name of a file that is being written. */
-const unfinished = /^\d{8}T\d{6}Z\.snap\.[0-9a-f-]{36}\.tmp$/;
 
 export function folderTarget(host: Host, crypto: Crypto, folder: string): SnapshotTarget {
   const pathOf = (name: string): string => `${folder}/${name}`;
@@ -13,10 +11,7 @@ export function folderTarget(host: Host, crypto: Crypto, folder: string): Snapsh
   return {
     async list(prefix) {
       await host.makeDirectory(folder);
-      const names = (await host.readDirectory(folder)).filter((name) => name.startsWith(prefix));
-      // A leader that was killed while it wrote has left these, and they may fill the disk.
-      for (const name of names) if (unfinished.test(name.slice(prefix.length))) await discard(pathOf(name));
-      return names;
+      return (await host.readDirectory(folder)).filter((name) => name.startsWith(prefix));
     },
     async write(name, content, cancel) {
       const temporary = pathOf(`${name}.${uuid(crypto)}.tmp`);

@@ -1,30 +1,33 @@
 /**
- * The last good snapshot, which each server remembers in its data directory.
+ * The cluster's ID and its last good snapshot, which each server remembers in its data directory.
  *
  * It is not in the KV store: a token that may write keys could stop the backups there and report
- * them as fresh, and a restore would bring back an old record. A server learns the record only by
- * asking other servers, so no caller can set it.
+ * them as fresh, and a restore would bring an old record, or that of another cluster. A server
+ * learns the record only by asking other servers, so no caller can set it.
  */
 import { Fields, type RpcMethod, readCall, type ServerContext } from "../../core/agent/extension.ts";
-import { type Clock, type EpochMillis, type Logger, type Millis, messageOf, text, utf8 } from "../../core/plugin/mod.ts";
+import { type Clock, type EpochMillis, type Logger, type Millis, messageOf, sameData, text, utf8 } from "../../core/plugin/mod.ts";
 
 export interface Success {
+  /** Random, and part of the name of each file, so that clusters can share a target. */
+  readonly cluster: string;
+  /** "" before the first snapshot. */
   readonly name: string;
-  /** When the state was captured. */
+  /** When the state was captured. 0 before the first snapshot. */
   readonly at: EpochMillis;
-  /** Files up to this name precede this cluster's first snapshot, and are never pruned. */
-  readonly inherited: string;
 }
 
 const file = "snapshot-schedule.json";
+/** The ID becomes part of a path. */
+const clusterForm = /^[0-9a-f]{8}$/;
 const callTimeMax: Millis = 2000;
 /** A record from further in the future comes from a wrong clock, and must not stop the backups. */
 export const clockSkewMax: Millis = 60_000;
 
 const recordCall = readCall("SnapshotSchedule.LastSuccess", {}, (reply): Success | undefined => {
   const fields = new Fields(reply);
-  const name = fields.text("Name");
-  return name === "" ? undefined : { name, at: fields.unsigned("At"), inherited: fields.text("Inherited") };
+  const cluster = fields.text("Cluster");
+  return clusterForm.test(cluster) ? { cluster, name: fields.text("Name"), at: fields.unsigned("At") } : undefined;
 });
 const refreshCall = readCall("SnapshotSchedule.Refresh", {}, () => undefined);
 
@@ -48,7 +51,7 @@ export class LastSuccess {
   methods(): readonly RpcMethod[] {
     const tell = async () => {
       const known = await this.get();
-      return { Name: known?.name ?? "", At: known?.at ?? 0, Inherited: known?.inherited ?? "" };
+      return { Cluster: (await this.cluster()) ?? "", Name: known?.name ?? "", At: known?.at ?? 0 };
     };
     return [
       { name: recordCall.method, needs: "open", handle: tell },
@@ -56,17 +59,17 @@ export class LastSuccess {
     ];
   }
 
-  /** This server's record. */
+  /** This server's record, if it has one of a snapshot. */
   async get(): Promise<Success | undefined> {
     this.#loading ??= this.#load();
     await this.#loading;
-    return this.#known !== undefined && this.#isCredible(this.#known) ? this.#known : undefined;
+    return this.#known?.name && this.#isCredible(this.#known) ? this.#known : undefined;
   }
 
-  /** Stays valid when the clock is set back. Undefined before this cluster's first snapshot. */
-  async inherited(): Promise<string | undefined> {
+  /** Stays valid when the clock is set back. Undefined before this cluster's first attempt. */
+  async cluster(): Promise<string | undefined> {
     await this.get();
-    return this.#known?.inherited;
+    return this.#known?.cluster;
   }
 
   /** Takes the newest record of the servers that answer. */
@@ -103,7 +106,8 @@ export class LastSuccess {
     const { server, logger } = this.#options;
     await this.get();
     const known = this.#known;
-    if (!this.#isCredible(success) || (known !== undefined && this.#isCredible(known) && known.at >= success.at)) return;
+    if (!this.#isCredible(success) || sameData(known, success)) return;
+    if (known !== undefined && this.#isCredible(known) && known.at > success.at) return;
     this.#known = success;
     await server.files
       .put(file, utf8(JSON.stringify(success)))
@@ -115,9 +119,8 @@ export class LastSuccess {
     const { server, logger } = this.#options;
     try {
       const stored = await server.files.get(file);
-      const { name, at, inherited } = JSON.parse(stored === undefined ? "{}" : text(stored)) as Partial<Success>;
-      if (typeof name === "string" && typeof at === "number" && typeof inherited === "string")
-        this.#known = { name, at, inherited };
+      const { cluster = "", name, at } = JSON.parse(stored === undefined ? "{}" : text(stored)) as Partial<Success>;
+      if (typeof name === "string" && typeof at === "number" && clusterForm.test(cluster)) this.#known = { cluster, name, at };
     } catch (error) {
       logger.log("warn", "cannot read the record of the last snapshot", { file, error: messageOf(error) });
     }

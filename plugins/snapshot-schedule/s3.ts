@@ -1,4 +1,5 @@
 /** A bucket of Amazon S3, or of a server with its API, as the target. */
+import { md5 } from "@noble/hashes/legacy.js";
 import { AwsV4Signer } from "aws4fetch";
 import { SaxesParser } from "saxes";
 import { archiveBytesMax, type SnapshotTarget } from "../../core/agent/extension.ts";
@@ -9,8 +10,12 @@ import {
   type Cancel,
   type Millis,
   type PluginContext,
+  piecesInTurns,
   text,
+  toBase64,
+  toHex,
 } from "../../core/plugin/mod.ts";
+import { describeError } from "./s3-errors.ts";
 import { refuse, type Settings } from "./settings.ts";
 
 type Context = Pick<PluginContext<unknown>, "runtime" | "extensions">;
@@ -20,11 +25,13 @@ const transferTimeMax: Millis = 10 * 60_000;
 /** A page has 1,000 keys. */
 const pageBytesMax = 2 * 1024 * 1024;
 const pagesMax = 1000;
-const errorBytesMax = 4096;
+/** How Amazon, MinIO, Google and Cloudflare say that an object must still be retained. */
+const retained = /object ?lock|\bWORM\b|retention|legal hold|active .*hold/i;
 
 interface S3Request {
   readonly method: "GET" | "PUT" | "DELETE";
   readonly url: string;
+  readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Bytes;
   readonly timeout?: Millis;
   readonly responseBytesMax?: number;
@@ -52,8 +59,10 @@ export function s3Target(context: Context, { path, s3 }: Settings): SnapshotTarg
       }
       throw new AgentError("too-large", { message: `the list of ${path} has more than ${pagesMax} pages` });
     },
-    write: async (name, body, cancel) =>
-      void (await call({ method: "PUT", url: urlOf(name), body, timeout: transferTimeMax }, cancel)),
+    async write(name, body, cancel) {
+      const headers = { ...(await checksumHeaders(context, body)), ...encryptionHeaders(s3) };
+      await call({ method: "PUT", url: urlOf(name), headers, body, timeout: transferTimeMax }, cancel);
+    },
     read: (name, cancel) =>
       call({ method: "GET", url: urlOf(name), timeout: transferTimeMax, responseBytesMax: archiveBytesMax }, cancel),
     remove: async (name, cancel) => void (await call({ method: "DELETE", url: urlOf(name) }, cancel)),
@@ -67,6 +76,25 @@ function bucketUrl({ bucket, region, endpoint }: { bucket: string; region: strin
   return bucket.includes(".") ? `https://${host}/${bucket}` : `https://${bucket}.${host}`;
 }
 
+/**
+ * A bucket with Object Lock demands a checksum, and Content-MD5 is the one that all servers know.
+ * The SHA-256 makes the signature cover the content, which a bucket's policy can demand.
+ */
+async function checksumHeaders({ runtime }: Context, body: Bytes): Promise<Record<string, string>> {
+  const hashes = { md5: md5.create(), sha256: runtime.crypto.sha256() };
+  for await (const piece of piecesInTurns(runtime.clock, [body])) {
+    hashes.md5.update(piece);
+    hashes.sha256.update(piece);
+  }
+  return { "content-md5": toBase64(hashes.md5.digest()), "x-amz-content-sha256": toHex(hashes.sha256.digest()) };
+}
+
+function encryptionHeaders({ server_side_encryption, enable_kms, kms_key }: Settings["s3"]): Record<string, string> {
+  const header = "x-amz-server-side-encryption";
+  if (enable_kms) return { [header]: "aws:kms", ...(kms_key !== undefined && { [`${header}-aws-kms-key-id`]: kms_key }) };
+  return server_side_encryption ? { [header]: "AES256" } : {};
+}
+
 /** Follows no redirect, which would take the snapshot to another host. */
 async function send(context: Context, s3: Settings["s3"] & { region: string }, request: S3Request, cancel: Cancel) {
   const { httpClient, clock } = context.runtime;
@@ -74,7 +102,8 @@ async function send(context: Context, s3: Settings["s3"] & { region: string }, r
   const { method, url } = request;
   const credentials = await credentialsOf(context, s3, cancel);
   const datetime = new Date(clock.wall()).toISOString().replace(/[-:]|\.\d+/g, "");
-  const signed = await new AwsV4Signer({ method, url, ...credentials, service: "s3", region: s3.region, datetime }).sign();
+  const scope = { service: "s3", region: s3.region, datetime };
+  const signed = await new AwsV4Signer({ method, url, headers: request.headers ?? {}, ...credentials, ...scope }).sign();
   const headers = Object.fromEntries(signed.headers);
   const answer = await httpClient.request({
     timeout: requestTimeMax,
@@ -83,11 +112,16 @@ async function send(context: Context, s3: Settings["s3"] & { region: string }, r
     headers,
     cancel,
   });
-  if (answer.status >= 200 && answer.status <= 299 && !answer.truncated) return answer.body;
-  // The rest of an error can repeat the request, with its session token.
-  const code = /<Code>(\w{1,64})<\/Code>/.exec(text(answer.body.subarray(0, errorBytesMax)))?.[1] ?? "";
-  const outcome = answer.truncated ? "the answer is too long" : `status ${answer.status} ${code}`.trim();
-  throw new AgentError("storage-failed", { message: `${method} ${url.split("?")[0]}: ${outcome}` });
+  const asked = `${method} ${url.split("?")[0]}`;
+  if (answer.status >= 200 && answer.status <= 299) {
+    if (!answer.truncated) return answer.body;
+    throw new AgentError("storage-failed", { message: `${asked}: the answer is too long` });
+  }
+  const { accessKeyId, secretAccessKey, sessionToken = "" } = credentials;
+  const signature = headers["authorization"]?.split("Signature=")[1] ?? "";
+  const reason = describeError(answer.body, [accessKeyId, secretAccessKey, sessionToken, signature]);
+  const isRetained = method === "DELETE" && answer.status < 500 && retained.test(reason);
+  throw new AgentError(isRetained ? "rejected" : "storage-failed", { message: `${asked}: status ${answer.status} ${reason}`.trim() });
 }
 
 /** They are never kept, so they never expire. */

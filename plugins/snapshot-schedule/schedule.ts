@@ -4,7 +4,8 @@
  *   ask the servers ──► list ──► save ──► write ──► read back and verify ──► tell the servers ──► prune
  *
  * Intervals count from 1970 in UTC, and a snapshot is named after the start of its interval. So two
- * leaders that share a target cannot leave two files for one interval.
+ * leaders that share a target cannot leave two files for one interval. The name also has the ID of
+ * the cluster, and a leader reads, replaces and removes no file without that ID.
  */
 import {
   archiveBytesMax,
@@ -22,12 +23,14 @@ import {
   clientGone,
   concat,
   type EpochMillis,
+  failedWith,
   type Logger,
   type Millis,
   messageOf,
   oneLine,
   pause,
   type Runtime,
+  toHex,
   withTimeout,
 } from "../../core/plugin/mod.ts";
 import { clockSkewMax, type LastSuccess } from "./last-success.ts";
@@ -39,6 +42,8 @@ const attemptTimeMax: Millis = 30 * 60_000;
 /** Shorter than the 10 s after which `/v1/agent/metrics` forgets a gauge. */
 const gaugeInterval: Millis = 5000;
 const errorLengthMax = 1000;
+/** Pruning stops after so many files that it could not remove. Newer ones would fail as well. */
+const removalFailuresMax = 16;
 
 interface Options {
   readonly settings: Settings;
@@ -135,53 +140,81 @@ export class Schedule {
 
   async #attempt(start: EpochMillis, cancel: Cancel): Promise<void> {
     const { runtime, logger, last, open } = this.#options;
-    const name = this.#nameAt(start);
     const target = await open();
-    const names = await target.list(this.#prefix, cancel);
+    const names = [...new Set(await target.list(this.#prefix, cancel))].sort();
+    const cluster = await this.#clusterId(target, names, cancel);
+    const name = this.#nameAt(start, cluster);
+    // A leader that was killed while it wrote has left these, and they may fill the disk.
+    for (const unfinished of this.#filesOf(cluster, names, /^\.[0-9a-f-]{36}\.tmp$/))
+      await target.remove(unfinished, cancel).catch(() => undefined);
     // An earlier leader may have stored this snapshot, and ended before it told anybody.
     const isStored = names.includes(name) && (await this.#isCurrent(await target.read(name, cancel), start));
-    // A cluster that was started empty by mistake must not prune the backups of the lost one.
-    const [before, now] = [this.#nameAt(start - 1000), this.#nameAt(runtime.clock.wall())];
-    const inherited = (await last.inherited()) ?? names.reduce((max, each) => (each > max && each <= now ? each : max), before);
     const at = isStored ? start : Math.max(start, Math.floor(runtime.clock.wall()));
     if (!isStored) await this.#store(target, name, cancel);
     await this.#confirmLeadership(cancel);
     this.#error = "";
-    await last.publish({ name, at, inherited });
+    await last.publish({ cluster, name, at });
     logger.log("info", isStored ? "found the scheduled snapshot" : "saved a scheduled snapshot", { name });
-    for (const old of this.#expired(names, inherited, name)) {
-      if (cancel.aborted) throw clientGone();
-      await target.remove(old, cancel).catch((cause: unknown) => {
-        throw new AgentError("storage-failed", { message: `${name} is good, but pruning failed: ${messageOf(cause)}`, cause });
-      });
+    await this.#prune(target, this.#filesOf(cluster, names), name, cancel);
+  }
+
+  /** Makes an ID if this cluster has none, or shares it with a copy of its data directories. */
+  async #clusterId(target: SnapshotTarget, names: readonly string[], cancel: Cancel): Promise<string> {
+    const { runtime, logger, last } = this.#options;
+    const [known, success] = [await last.cluster(), await last.get()];
+    if (known !== undefined) {
+      const now = this.#nameAt(runtime.clock.wall(), known);
+      const unknown = this.#filesOf(known, names).findLast((name) => name > (success?.name ?? "") && name <= now);
+      if (unknown === undefined) return known;
+      const { meta } = await this.#verify(await target.read(unknown, cancel));
+      if (!this.#areOthers(meta?.servers)) return known;
+      logger.log("warn", "other servers save snapshots with the ID of this cluster; taking a new ID", { name: unknown });
     }
+    const cluster = toHex(runtime.crypto.randomBytes(4));
+    await this.#confirmLeadership(cancel);
+    await last.publish({ name: "", at: 0, ...success, cluster });
+    return cluster;
   }
 
-  #nameAt(time: EpochMillis): string {
-    return `${this.#prefix}${new Date(time).toISOString().replace(/[-:]|\.\d+/g, "")}.snap`;
+  #nameAt(time: EpochMillis, cluster: string): string {
+    return `${this.#prefix}${new Date(time).toISOString().replace(/[-:]|\.\d+/g, "")}-${cluster}.snap`;
   }
 
-  /** Whether this cluster saved the file in this interval. Throws if it must not be replaced. */
+  /** The names of a cluster's snapshots or, with `suffix`, those that begin with such a name. */
+  #filesOf(cluster: string, names: readonly string[], suffix = /^$/): readonly string[] {
+    return names.filter((name) => {
+      const [, id, rest = ""] = /^\d{8}T\d{6}Z-(\w+)\.snap(.*)$/.exec(name.slice(this.#prefix.length)) ?? [];
+      return name.startsWith(this.#prefix) && id === cluster && suffix.test(rest);
+    });
+  }
+
+  /** A copy of a server has the same node ID, but another address. */
+  #areOthers(servers: readonly { readonly id: string; readonly address: string }[] | undefined): boolean {
+    const ours = this.#options.server.raft.servers();
+    return servers?.every((saved) => !ours.some(({ id, address }) => id === saved.id && address === saved.address)) ?? false;
+  }
+
+  /** Whether the file is good, and was saved in this interval. */
   async #isCurrent(file: Bytes, start: EpochMillis): Promise<boolean> {
-    const { server, runtime } = this.#options;
     const { meta, fault } = await this.#verify(file);
-    if (meta === undefined) return false;
-    if (!server.raft.servers().some((ours) => meta.servers.some(({ id }) => id === ours.id))) {
-      const message = `${this.#nameAt(start)} is of another cluster. Give each cluster its own path. After a recovery, move the file or wait for the next interval`;
-      throw new AgentError("storage-failed", { message });
-    }
-    const savedAt = Number(meta.id.split("-")[2]);
-    return fault === undefined && savedAt >= start && savedAt <= runtime.clock.wall() + clockSkewMax;
+    const savedAt = Number(meta?.id.split("-")[2]);
+    return fault === undefined && savedAt >= start && savedAt <= this.#options.runtime.clock.wall() + clockSkewMax;
   }
 
   async #store(target: SnapshotTarget, name: string, cancel: Cancel): Promise<void> {
     await target.write(name, await this.#save(cancel), cancel);
-    const { fault } = await this.#verify(await target.read(name, cancel));
+    const { meta, fault } = await this.#verify(await target.read(name, cancel));
+    // Both have listed the target before either wrote. The next attempt takes a new ID.
+    if (this.#areOthers(meta?.servers))
+      throw new AgentError("storage-failed", { message: `a copy of this cluster has replaced ${name}` });
     if (fault === undefined) return;
     // A damaged file must not count among those that are retained.
     await this.#confirmLeadership(cancel);
-    await target.remove(name, cancel);
-    throw new AgentError("storage-failed", { message: `the target has damaged ${name}: ${fault}` });
+    const kept = await target.remove(name, cancel).then(
+      () => "",
+      (error: unknown) => `. It was not removed: ${messageOf(error)}`,
+    );
+    throw new AgentError("storage-failed", { message: `the target has damaged ${name}: ${fault}${kept}` });
   }
 
   async #save(cancel: Cancel): Promise<Bytes> {
@@ -225,12 +258,19 @@ export class Schedule {
   }
 
   /** Names after `verified` come from a wrong clock or a later leader, and must not displace it. */
-  #expired(names: readonly string[], inherited: string, verified: string): readonly string[] {
-    const { retain } = this.#options.settings;
-    const isOurs = (name: string) =>
-      name.startsWith(this.#prefix) && /^\d{8}T\d{6}Z\.snap$/.test(name.slice(this.#prefix.length));
-    const older = [...new Set(names)].filter((name) => isOurs(name) && name > inherited && name < verified).sort();
-    return retain === 0 ? [] : older.slice(0, Math.max(0, older.length - (retain - 1)));
+  async #prune(target: SnapshotTarget, names: readonly string[], verified: string, cancel: Cancel): Promise<void> {
+    const { settings, logger } = this.#options;
+    const older = settings.retain === 0 ? [] : names.filter((name) => name < verified);
+    const errors: unknown[] = [];
+    for (const name of older.slice(0, Math.max(0, older.length - (settings.retain - 1)))) {
+      if (cancel.aborted) throw clientGone();
+      await target.remove(name, cancel).catch((error: unknown) => errors.push(error));
+      if (errors.length >= removalFailuresMax) break;
+    }
+    const cause = errors.find((error) => !failedWith(error, "rejected"));
+    if (cause !== undefined)
+      throw new AgentError("storage-failed", { message: `${verified} is good, but pruning failed: ${messageOf(cause)}`, cause });
+    if (errors.length > 0) logger.log("info", "the target still retains old snapshots", { reason: messageOf(errors[0]) });
   }
 
   #secondsSince(time: EpochMillis): number {

@@ -1,7 +1,9 @@
 /** The block `snapshot_schedule`. No error quotes a value, because some are secrets. */
-import { AgentError, isObject, type Json, type Millis, parseDuration } from "../../core/plugin/mod.ts";
+import { AgentError, isObject, isSecureUrl, type Json, type Millis, parseDuration } from "../../core/plugin/mod.ts";
 
-const s3Keys = ["endpoint", "region", "access_key_id", "secret_access_key", "session_token"] as const;
+/** All but `allow_http` are keys of Consul's snapshot agent, without their prefix `s3_`. */
+const s3Texts = ["endpoint", "region", "access_key_id", "secret_access_key", "session_token", "kms_key"] as const;
+const s3Flags = ["server_side_encryption", "enable_kms", "allow_http"] as const;
 
 export interface Settings {
   /** Whole seconds, because the name of a snapshot has no finer time. */
@@ -11,7 +13,7 @@ export interface Settings {
   readonly path: string;
   /** Undefined for a folder. */
   readonly scheme: string | undefined;
-  readonly s3: { readonly [Key in (typeof s3Keys)[number]]?: string };
+  readonly s3: { readonly [Key in (typeof s3Texts)[number]]?: string } & { readonly [Key in (typeof s3Flags)[number]]?: boolean };
 }
 
 /** Undefined without the block. Throws `config-invalid`. */
@@ -33,12 +35,23 @@ export function parseSettings(section: unknown): Settings | undefined {
 }
 
 function parseS3(section: unknown): Settings["s3"] {
-  const given = block(section, ".s3", s3Keys);
-  for (const [key, value] of Object.entries(given))
-    if (typeof value !== "string" || !/^[!-~]+$/.test(value)) refuse(`.s3.${key}`, "must be a string of ASCII without spaces");
+  const given = block(section, ".s3", [...s3Texts, ...s3Flags]);
+  for (const [key, value] of Object.entries(given)) {
+    const isFlag = s3Flags.some((flag) => flag === key);
+    if (isFlag && typeof value !== "boolean") refuse(`.s3.${key}`, "must be true or false");
+    if (!isFlag && (typeof value !== "string" || !/^[!-~]+$/.test(value)))
+      refuse(`.s3.${key}`, "must be a string of ASCII without spaces");
+  }
   const s3: Settings["s3"] = given;
   if (s3.endpoint !== undefined && !(/^https?:\/\/[^/@?#\\]+\/?$/.test(s3.endpoint) && URL.canParse(s3.endpoint)))
     refuse(".s3.endpoint", 'must be a URL without a user or a path, such as "https://s3.example.com:9000"');
+  if (s3.endpoint !== undefined && !s3.allow_http && !isSecureUrl(new URL(s3.endpoint)))
+    refuse(
+      ".s3.endpoint",
+      "must begin with https:// unless it is a loopback address, because a snapshot holds every token. If you trust the network, set allow_http = true",
+    );
+  if (s3.server_side_encryption && s3.enable_kms) refuse(".s3", "takes only one of server_side_encryption and enable_kms");
+  if (s3.kms_key !== undefined && !s3.enable_kms) refuse(".s3.kms_key", "needs enable_kms = true");
   if ((s3.access_key_id === undefined) !== (s3.secret_access_key === undefined))
     refuse(".s3", "needs both access_key_id and secret_access_key, or neither");
   if (s3.session_token !== undefined && s3.access_key_id === undefined) refuse(".s3.session_token", "needs access_key_id");

@@ -1,14 +1,19 @@
 /** Scheduled snapshots while leaders change and targets fail. The target is that of a plugin. */
+import { cpSync } from "node:fs";
+import { join } from "node:path";
 import { type SnapshotTarget, snapshotTargets } from "../../core/agent/extension.ts";
-import type { Bytes, Plugin } from "../../core/plugin/mod.ts";
+import { AgentError, type Bytes, type Plugin } from "../../core/plugin/mod.ts";
 import type { SnapshotSchedule } from "../../plugins/ui/rules/backup.ts";
 import { createAgent, createCluster } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { temporaryFolder } from "../support/program.ts";
 import { insist } from "../support/wait-limit.ts";
 
 /** No test crosses the end of this interval, which began in 1970. */
 const century = { interval: "876000h", retain: 1, path: "memory://" };
-const first = "consul-dc1-19700101T000000Z.snap";
+const first = /^consul-dc1-19700101T000000Z-[0-9a-f]{8}\.snap$/;
+const idOf = (name = ""): string => name.slice(-"00000000.snap".length, -".snap".length);
+const nameAt = (time: number, id: string) => `consul-dc1-${new Date(time).toISOString().replace(/[-:]|\.\d+/g, "")}-${id}.snap`;
 
 class Targets {
   readonly writes: string[] = [];
@@ -17,6 +22,7 @@ class Targets {
   /** Returns what the target stores. */
   onWrite: (content: Bytes) => Bytes = (content) => content;
   afterWrite: () => Promise<void> = async () => {};
+  onRemove: (name: string) => void = () => {};
   readonly plugin: Plugin;
 
   constructor(kind: "shared" | "separate") {
@@ -48,6 +54,7 @@ class Targets {
         await this.afterWrite();
       },
       remove: async (name) => {
+        this.onRemove(name);
         this.removals.push(server);
         files.delete(name);
       },
@@ -73,19 +80,29 @@ function deferred() {
 
 const isGood = ({ LastSuccess, LastError }: SnapshotSchedule): boolean => LastSuccess !== null && LastError === "";
 
+/** The name of the last good snapshot, as soon as it comes after `earlier`. */
+async function lastName(agent: Parameters<typeof statusAt>[0], earlier = ""): Promise<string> {
+  const { LastSuccess } = await statusAt(agent, (status) => isGood(status) && (status.LastSuccess?.Name ?? "") > earlier);
+  return LastSuccess?.Name as string;
+}
+
+/** Waits for two further snapshots, so that the pruning after the first of them has ended. */
+const afterPruning = async (agent: Parameters<typeof statusAt>[0]) =>
+  lastName(agent, await lastName(agent, await lastName(agent)));
+
 describe("a schedule of snapshots", () => {
   it("saves once in an interval on separate disks, through a failover, a restore and a restart of all", async () => {
     const targets = new Targets("separate");
     await using cluster = await createCluster({ clients: 1, plugins: [targets.plugin], config: { snapshot_schedule: century } });
     const [client] = cluster.clients;
     assert.ok(client);
-    for (const member of [client, ...cluster.servers]) assert.equal((await statusAt(member, isGood)).LastSuccess?.Name, first);
+    for (const member of [client, ...cluster.servers]) assert.match(await lastName(member), first);
     const old = await cluster.leader();
     await old.kill();
     const next = await cluster.leader();
     await statusAt(next, isGood);
 
-    const body = targets.disk(targets.writes[0]).get(first) as Uint8Array<ArrayBuffer>;
+    const body = targets.disk(targets.writes[0]).get(await lastName(next)) as Uint8Array<ArrayBuffer>;
     assert.equal((await next.fetch("/v1/snapshot", { method: "PUT", body })).status, 200);
     await statusAt(next, isGood);
 
@@ -98,7 +115,7 @@ describe("a schedule of snapshots", () => {
   it("takes over the file of a leader that was deposed while it saved", async () => {
     const targets = new Targets("shared");
     const [written, released] = [deferred(), deferred()];
-    const earlier = "consul-dc1-19600101T000000Z.snap";
+    const earlier = "consul-dc1-19600101T000000Z-00000000.snap";
     targets.disk().set(earlier, new Uint8Array());
     targets.afterWrite = () => {
       written.resolve();
@@ -110,10 +127,10 @@ describe("a schedule of snapshots", () => {
     old.partition();
     released.resolve();
     const next = await cluster.leader();
-    await statusAt(next, isGood);
+    const name = await lastName(next);
     await cluster.heal();
     await statusAt(old, isGood);
-    assert.deepEqual([targets.writes, targets.removals, [...targets.disk().keys()]], [[old.name], [], [earlier, first]]);
+    assert.deepEqual([targets.writes, targets.removals, [...targets.disk().keys()]], [[old.name], [], [earlier, name]]);
   });
 
   it("keeps the last good snapshot while the target damages files or is full, and recovers", async () => {
@@ -144,14 +161,82 @@ describe("a schedule of snapshots", () => {
     for (const [name, content] of backups) assert.equal(targets.disk().get(name), content, name);
   });
 
-  it("neither counts nor replaces another cluster's snapshot of this interval", async () => {
+  it("leaves the files of another cluster of the same name alone, also after restoring its snapshot", async () => {
     const targets = new Targets("shared");
-    const options = { plugins: [targets.plugin], config: { snapshot_schedule: century } };
-    await using one = await createAgent(options);
-    await statusAt(one, isGood);
-    await using other = await createAgent(options);
-    const { LastSuccess } = await statusAt(other, ({ LastError }) => LastError.includes("is of another cluster"));
-    assert.deepEqual([LastSuccess, targets.writes.length], [null, 1]);
+    const start = (retain: number) =>
+      createAgent({ plugins: [targets.plugin], config: { snapshot_schedule: { ...century, interval: "1s", retain } } });
+    const removed: string[] = [];
+    targets.onRemove = (name) => void removed.push(idOf(name));
+    await using pruning = await start(1);
+    await using keeping = await start(0);
+    const kept = await lastName(keeping);
+    targets.disk().set(`${kept}.${crypto.randomUUID()}.tmp`.replace(idOf(kept), "00000000"), new Uint8Array());
+    const body = targets.disk().get(kept) as Uint8Array<ArrayBuffer>;
+    assert.equal((await pruning.fetch("/v1/snapshot", { method: "PUT", body })).status, 200);
+    const own = idOf(await afterPruning(pruning));
+    assert.notEqual(own, idOf(kept));
+    assert.deepEqual([...new Set(removed)], [own]);
+  });
+
+  it("takes a new ID in a copy of a data directory, and leaves the files of the original alone", async () => {
+    const targets = new Targets("shared");
+    const [original, copy] = [join(temporaryFolder(), "data"), join(temporaryFolder(), "data")];
+    const start = (dataDir: string, retain: number, bind_addr: string) =>
+      createAgent({
+        dataDir,
+        plugins: [targets.plugin],
+        config: { node_name: "s", bind_addr, snapshot_schedule: { ...century, interval: "1s", retain } },
+      });
+    {
+      await using agent = await start(original, 0, "127.0.0.1");
+      await lastName(agent);
+    }
+    cpSync(original, copy, { recursive: true });
+    await using one = await start(original, 0, "127.0.0.1");
+    const id = idOf(await afterPruning(one));
+    const backups = [...targets.disk().keys()];
+    await using other = await start(copy, 1, "127.0.0.2");
+    assert.notEqual(idOf(await afterPruning(other)), id);
+    for (const name of backups) assert.ok(targets.disk().has(name), name);
+  });
+
+  it("takes a new ID if other servers replace its file between the write and the verification", async () => {
+    const targets = new Targets("shared");
+    const start = () => createAgent({ plugins: [targets.plugin], config: { snapshot_schedule: { ...century, interval: "1s" } } });
+    let foreign: Bytes;
+    {
+      await using other = await start();
+      foreign = targets.disk().get(await lastName(other)) as Bytes;
+    }
+    await using agent = await start();
+    const id = idOf(await lastName(agent));
+    targets.onWrite = () => foreign;
+    await statusAt(agent, ({ LastError }) => LastError.startsWith("a copy of this cluster has replaced"));
+    targets.onWrite = (content) => content;
+    assert.notEqual(idOf(await afterPruning(agent)), id);
+  });
+
+  it("prunes past a file that the target retains, without a failure, and removes its own unfinished files", async () => {
+    const targets = new Targets("shared");
+    await using agent = await createAgent({
+      plugins: [targets.plugin],
+      config: { snapshot_schedule: { ...century, interval: "1s" } },
+    });
+    const id = idOf(await lastName(agent));
+    const [locked, free] = [nameAt(0, id), nameAt(1000, id)];
+    let error = new AgentError("rejected", { message: "legal hold" });
+    targets.onRemove = (name) => {
+      if (name === locked) throw error;
+    };
+    const files = [locked, free, `${free}.${crypto.randomUUID()}.tmp`, `${free}.keep`];
+    for (const name of files) targets.disk().set(name, new Uint8Array());
+    await afterPruning(agent);
+    assert.deepEqual(
+      files.map((name) => targets.disk().has(name)),
+      [true, false, false, true],
+    );
+    error = new AgentError("storage-failed", { message: "access denied" });
+    await statusAt(agent, ({ LastError }) => LastError.endsWith("is good, but pruning failed: access denied"));
   });
 
   it("replaces an old snapshot that has the name of a later interval", async () => {
@@ -160,12 +245,13 @@ describe("a schedule of snapshots", () => {
       plugins: [targets.plugin],
       config: { snapshot_schedule: { ...century, interval: "1s", retain: 0 } },
     });
-    const stale = targets.disk().get((await statusAt(agent, isGood)).LastSuccess?.Name ?? "") as Bytes;
-    const nameAt = (time: number) => `consul-dc1-${new Date(time).toISOString().replace(/[-:]|\.\d+/g, "")}.snap`;
+    const name = await lastName(agent);
+    const stale = targets.disk().get(name) as Bytes;
     const now = Date.now();
-    for (let second = 1; second < 100; second++) targets.disk().set(nameAt(now + second * 1000), stale);
-    const { LastSuccess } = await statusAt(agent, (status) => (status.LastSuccess?.Name ?? "") > nameAt(now));
-    assert.notEqual(targets.disk().get(LastSuccess?.Name ?? ""), stale);
+    for (let second = 1; second < 100; second++) targets.disk().set(nameAt(now + second * 1000, idOf(name)), stale);
+    const later = await lastName(agent, nameAt(now, idOf(name)));
+    assert.equal(idOf(later), idOf(name));
+    assert.notEqual(targets.disk().get(later), stale);
   });
 
   it("needs no token of the servers under ACLs, and tells its state only to operators", async () => {

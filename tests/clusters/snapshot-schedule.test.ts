@@ -1,9 +1,9 @@
 /** `consul agent` with `snapshot_schedule`: a folder, and a real server with the API of S3. */
 import { spawn } from "node:child_process";
-import { randomBytes } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
 import { existsSync, promises, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after } from "node:test";
+import { after, type TestContext } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { AwsClient } from "aws4fetch";
 import { createRuntime } from "../../adapters/node/runtime.ts";
@@ -62,11 +62,10 @@ async function restoredValue(agent: RunningAgent): Promise<string> {
 describe("scheduled snapshots in a folder", () => {
   it("bring a cluster back whose servers were all erased, and leave the files of others alone", async () => {
     const [data, backups] = [temporaryFolder(), temporaryFolder()];
-    const old = "20000101T000000Z.snap";
+    const old = "20000101T000000Z-00000000.snap";
     const foreign = ["manual.snap", `consul-dc2-${old}`, `consul-dc1-east-${old}`, `consul-dc1-${old}.keep`];
-    const kept = [...foreign, `consul-dc1-${old}`, "consul-dc1-29990101T000000Z.snap"];
-    const pruned = [`consul-dc1-${old}.${crypto.randomUUID()}.tmp`];
-    for (const name of [...kept, ...pruned]) writeFileSync(join(backups, name), "");
+    const kept = [...foreign, `consul-dc1-${old}`, `consul-dc1-${old}.${crypto.randomUUID()}.tmp`];
+    for (const name of kept) writeFileSync(join(backups, name), "");
     const schedule = `-hcl=snapshot_schedule { interval = "1s" retain = 2 path = "${backups}" }`;
     const servers = await startServers(
       data,
@@ -84,7 +83,7 @@ describe("scheduled snapshots in a folder", () => {
     await Promise.all(servers.map((server) => server.stop()));
     rmSync(data, { recursive: true });
 
-    for (const name of [...kept, ...pruned]) assert.equal(existsSync(join(backups, name)), kept.includes(name), name);
+    for (const name of kept) assert.ok(existsSync(join(backups, name)), name);
     const saved = readdirSync(backups).filter((name) => !kept.includes(name) && name.endsWith(".snap"));
     // The leader may have stopped between saving and pruning.
     assert.ok([2, 3].includes(saved.length), saved.join());
@@ -175,7 +174,7 @@ describe("scheduled snapshots in S3", { skip: "missing" in minio && minio.missin
   const keys = { accessKeyId: "backup-user", secretAccessKey: "very-secret-key" };
   const s3 = new AwsClient({ ...keys, service: "s3", region: "us-east-1" });
 
-  it("are pruned and can be restored; a missing bucket or server is reported without a secret", async (test) => {
+  async function startMinio(test: TestContext) {
     const folder = temporaryFolder();
     const address = `127.0.0.1:${(await freePorts(1))[0]}`;
     const env = {
@@ -183,25 +182,74 @@ describe("scheduled snapshots in S3", { skip: "missing" in minio && minio.missin
       MINIO_ROOT_PASSWORD: keys.secretAccessKey,
       MINIO_BROWSER: "off",
       MINIO_UPDATE: "off",
+      MINIO_KMS_SECRET_KEY: `backup-key:${randomBytes(32).toString("base64")}`,
     };
     const server = spawn("path" in minio ? minio.path : "", ["server", `--address=${address}`, join(folder, "minio")], {
       env: { ...env, HOME: folder, PATH: process.env["PATH"] },
       stdio: "ignore",
     });
     test.after(() => server.kill("SIGKILL"));
+    return { folder, address, server };
+  }
+
+  it("are encrypted and locked in a bucket with Object Lock, and pruning leaves the locked versions", async (test) => {
+    const { address } = await startMinio(test);
+    const bucket = `http://${address}/vault`;
+    await insist(
+      () => s3.fetch(bucket, { method: "PUT", headers: { "x-amz-bucket-object-lock-enabled": "true" } }).catch(() => undefined),
+      (answer) => answer?.status === 200,
+    );
+    const rule = "<Rule><DefaultRetention><Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule>";
+    const body = `<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>${rule}</ObjectLockConfiguration>`;
+    const headers = { "content-md5": createHash("md5").update(body).digest("base64") };
+    assert.equal((await s3.fetch(`${bucket}?object-lock`, { method: "PUT", headers, body })).status, 200);
+    const credentials = `access_key_id = "${keys.accessKeyId}" secret_access_key = "${keys.secretAccessKey}"`;
+    const startWith = (settings: string) =>
+      start({
+        args: [
+          "-dev",
+          `-hcl=snapshot_schedule { interval = "1s" retain = 1 path = "s3://vault" s3 { endpoint = "http://${address}" ${credentials} ${settings} } }`,
+        ],
+      });
+
+    for (const [settings, encryption] of [
+      ["server_side_encryption = true", "AES256"],
+      ['enable_kms = true kms_key = "backup-key"', "aws:kms"],
+    ] as const) {
+      const agent = await startWith(settings);
+      const name = await nextSnapshot(agent);
+      await insist(
+        () => s3.fetch(`${bucket}/${name}`, { method: "HEAD" }),
+        ({ status }) => status === 404,
+      );
+      await agent.stop();
+      assert.doesNotMatch(agent.output, /scheduled snapshot failed/);
+      const versions = await (await s3.fetch(`${bucket}?versions&prefix=${name}`)).text();
+      const stored = await s3.fetch(`${bucket}/${name}?versionId=${/<Version>.*?<VersionId>([^<]+)/.exec(versions)?.[1]}`);
+      const found = ["x-amz-object-lock-mode", "x-amz-server-side-encryption"].map((header) => stored.headers.get(header));
+      assert.deepEqual(found, ["COMPLIANCE", encryption]);
+      assert.ok(gunzipSync(await stored.arrayBuffer()).includes("state.bin"));
+    }
+    const refused = await startWith('enable_kms = true kms_key = "other-key"');
+    await until<SnapshotSchedule>(refused, path, ({ LastError }) => /^PUT .*status \d+ \S+: .*key/i.test(LastError));
+    await refused.stop();
+  });
+
+  it("are pruned and can be restored; a missing bucket or server is reported without a secret", async (test) => {
+    const { folder, address, server } = await startMinio(test);
     const block = (credentials: string) =>
       `-hcl=snapshot_schedule { interval = "1s" retain = 2 path = "s3://backups/a=b/consul" s3 { endpoint = "http://${address}" ${credentials} } }`;
     const agent = await start({
       args: ["-dev", block(`access_key_id = "${keys.accessKeyId}" secret_access_key = "${keys.secretAccessKey}"`)],
     });
     await put(agent, "precious");
-    await until<SnapshotSchedule>(agent, path, ({ LastError }) => LastError.endsWith("status 404 NoSuchBucket"));
+    await until<SnapshotSchedule>(agent, path, ({ LastError }) => LastError.endsWith("status 404 NoSuchBucket: The specified bucket does not exist"));
     await agent.said(/scheduled snapshot failed.*NoSuchBucket/);
 
     const bucket = `http://${address}/backups`;
     assert.equal((await s3.fetch(bucket, { method: "PUT" })).status, 200);
     for (let count = 0; count < 3; count++) await nextSnapshot(agent);
-    const names = async () => (await (await s3.fetch(`${bucket}?list-type=2`)).text()).match(/consul-dc1-\w+\.snap/g) ?? [];
+    const names = async () => (await (await s3.fetch(`${bucket}?list-type=2`)).text()).match(/consul-dc1-[\w-]+\.snap/g) ?? [];
     await insist(names, ({ length }) => length === 2);
     for (const shown of [(await agent.request("GET", "/v1/agent/self")).body, agent.output])
       assert.ok(!shown.includes(keys.secretAccessKey));

@@ -7,6 +7,11 @@ describe("the block snapshot_schedule", () => {
     assert.deepEqual(parseSettings([{ path: "/b" }]), { interval: 3_600_000, retain: 30, path: "/b", scheme: undefined, s3: {} });
   });
 
+  it("takes plain HTTP on loopback, and elsewhere with allow_http", () => {
+    for (const s3 of [{ endpoint: "http://[::1]:9000" }, { endpoint: "http://minio:9000", allow_http: true }])
+      assert.deepEqual(parseSettings({ path: "s3://backups", s3 })?.s3, s3);
+  });
+
   it("names the wrong key, and quotes no secret", () => {
     const path = "s3://backups";
     const cases: readonly [unknown, RegExp][] = [
@@ -22,6 +27,11 @@ describe("the block snapshot_schedule", () => {
       [{ path, s3: { secret_access_key: "SECRET" } }, /needs both/],
       [{ path, s3: { session_token: "SECRET\n" } }, /\.s3\.session_token must/],
       [{ path, s3: { endpoint: "https://key:SECRET@example.com" } }, /\.s3\.endpoint must/],
+      [{ path, s3: { endpoint: "http://minio:9000" } }, /must begin with https:.*allow_http/],
+      [{ path, s3: { endpoint: "http://127.0.0.1.example.com" } }, /must begin with https:/],
+      [{ path, s3: { endpoint: "http://minio:9000", allow_http: "false" } }, /\.allow_http must be true or false/],
+      [{ path, s3: { kms_key: "alias/a" } }, /\.kms_key needs enable_kms/],
+      [{ path, s3: { enable_kms: true, server_side_encryption: true } }, /takes only one of/],
     ];
     for (const [section, problem] of cases)
       assert.throws(

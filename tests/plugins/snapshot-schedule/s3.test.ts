@@ -1,0 +1,71 @@
+import { createHash } from "node:crypto";
+import { createServer, type IncomingHttpHeaders } from "node:http";
+import type { AddressInfo } from "node:net";
+import type { TestContext } from "node:test";
+import { createRuntime } from "../../../adapters/node/runtime.ts";
+import { CancelSource, utf8 } from "../../../core/plugin/mod.ts";
+import { s3Target } from "../../../plugins/snapshot-schedule/s3.ts";
+import { describeError } from "../../../plugins/snapshot-schedule/s3-errors.ts";
+import { parseSettings, type Settings } from "../../../plugins/snapshot-schedule/settings.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+
+const keys = { access_key_id: "AKIAIOSFODNN7", secret_access_key: "wJalrXUtnFEMI/K7MDENG", session_token: "FwoG/ZXIv+YXdz/EBYa==" };
+const cancel = new CancelSource();
+const xml = (message: string) => `<Error><Code>AccessDenied</Code><Message>${message}</Message><Request>all</Request></Error>`;
+
+async function bucket(test: TestContext, answer: (headers: IncomingHttpHeaders) => readonly [number, string]) {
+  const server = createServer((request, response) => {
+    const [status, body] = answer(request.headers);
+    request.resume().on("end", () => response.writeHead(status, { connection: "close" }).end(body));
+  });
+  await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
+  test.after(() => void server.close());
+  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const settings = parseSettings({ path: "s3://backups", s3: { endpoint, ...keys } }) as Settings;
+  return s3Target({ runtime: createRuntime({}), extensions: () => [] }, settings);
+}
+
+describe("the S3 target", () => {
+  it("sends the MD5 of a snapshot, and signs its SHA-256", async (test) => {
+    let seen: IncomingHttpHeaders = {};
+    const target = await bucket(test, (headers) => {
+      seen = headers;
+      return [200, ""];
+    });
+    const content = new Uint8Array(200_000).map((_, at) => at % 251);
+    await target.write("a.snap", content, cancel);
+    assert.equal(seen["content-md5"], createHash("md5").update(content).digest("base64"));
+    assert.equal(seen["x-amz-content-sha256"], createHash("sha256").update(content).digest("hex"));
+  });
+
+  it("reports the server's message without the credentials that it echoes", async (test) => {
+    const target = await bucket(test, ({ authorization, "x-amz-security-token": token }) => [
+      403,
+      xml(`Bad: ${authorization?.replace(/SignedHeaders=\S+ /, "")} ${token} ${keys.secret_access_key} &#34;end&quot;`),
+    ]);
+    const message = /a\.snap: status 403 AccessDenied: Bad: AWS4-HMAC-SHA256( \[hidden\]){4} "end"$/;
+    await assert.rejects(target.read("a.snap", cancel), { message });
+  });
+
+  it("tells a file that the bucket retains from one that it may not delete", async (test) => {
+    const retaining = await bucket(test, () => [403, xml("Access Denied because object protected by object lock.")]);
+    await assert.rejects(retaining.remove("a.snap", cancel), { code: "rejected" });
+    const denying = await bucket(test, () => [403, xml("Access Denied")]);
+    await assert.rejects(denying.remove("a.snap", cancel), { code: "storage-failed" });
+  });
+});
+
+describe("the text of an error of S3", () => {
+  const described = (body: string) => describeError(utf8(body), [keys.session_token, "pw", ""]);
+
+  it("hides a secret that is escaped, cut or short", () => {
+    const token = keys.session_token;
+    for (const echo of [encodeURIComponent(token), token.replaceAll("/", "&#x2F;"), token.slice(3, 12), "key=pw"])
+      assert.equal(described(xml(`got ${echo} upward`)), "AccessDenied: got [hidden] upward", echo);
+  });
+
+  it("is the text of a proxy's page, on one bounded line", () => {
+    assert.equal(described("<html><h1>413 Request Entity\nToo Large</h1></html>"), "413 Request Entity Too Large");
+    assert.ok(described("word ".repeat(100_000)).length < 600);
+  });
+});
