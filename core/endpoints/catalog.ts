@@ -69,8 +69,12 @@ export const datacentersCall: Call<readonly string[]> = readCall("Catalog.ListDa
 export const nodes: ReadMethod<"nodes"> = {
   method: "Catalog.ListNodes",
   kind: "nodes",
-  encode: (query, datacenter) => encodeSelection(query, datacenter),
-  decode: (fields, datacenter) => ({ kind: "nodes", ...decodeSelection(fields, datacenter) }),
+  encode: (query, datacenter) => ({ ...encodeSelection(query, datacenter), ...(query.onePerDomain && { OnePerDomain: true }) }),
+  decode: (fields, datacenter) => ({
+    kind: "nodes",
+    ...decodeSelection(fields, datacenter),
+    ...(fields.flag("OnePerDomain") && { onePerDomain: true }),
+  }),
   ...listAnswers("Nodes", encodeNode, decodeNode),
 };
 

@@ -44,6 +44,15 @@ interface AddressView {
   readonly prefix: string | undefined;
 }
 
+/** The names with dots among those of nodes or prepared queries. */
+export interface DottedNames {
+  /** In lower case. */
+  readonly names: readonly string[];
+  /** Whether a template takes names with dots, of which there is no list. */
+  readonly isOpen: boolean;
+  readonly bytes: number;
+}
+
 interface Read<Kind extends QueryKind, View> {
   /** Identifies the query. */
   readonly key: string;
@@ -66,6 +75,8 @@ const staleAfter = 5000;
 const executionAgeMaxDefault = 1000;
 /** In milliseconds. A call to servers that are away fails only after resolvers have given up. */
 const executionTimeout = 500;
+/** Finds a dot in a regular expression that stands for itself. */
+const literalDot = /\\\.|\[\.\]/;
 
 export class CatalogReads {
   readonly #options: CatalogReadsOptions;
@@ -114,6 +125,36 @@ export class CatalogReads {
     const query: QueryOf<"byAddress"> = { kind: "byAddress", address };
     const read = { key: `dns address ${address}`, query, datacenter: "", make: addressViewOf, freshness };
     return this.#view(read, ({ nodes, services }) => nodes.length > 0 || services.length > 0, settings);
+  }
+
+  /** At least one node of each domain. All questions share this read, whatever their names. */
+  dottedNodes(datacenter: string, settings: Settings, freshness: Freshness): MaybePromise<DottedNames> {
+    const query: QueryOf<"nodes"> = { kind: "nodes", filter: '"." in Node', onePerDomain: true };
+    const make = (nodes: Answers["nodes"]) => dottedNamesOf(nodes.map(({ node }) => node));
+    return this.#view({ key: "dns dotted nodes", query, datacenter, make, freshness }, () => true, settings);
+  }
+
+  dottedQueries(datacenter: string, settings: Settings, freshness: Freshness): MaybePromise<DottedNames> {
+    const query: QueryOf<"preparedQueries"> = { kind: "preparedQueries" };
+    const make = (queries: Answers["preparedQueries"]): DottedNames => ({
+      ...dottedNamesOf(queries.map(({ name }) => name)),
+      isOpen: queries.some(
+        ({ name, template }) => template.type !== "" && (name.includes(".") || literalDot.test(template.regexp)),
+      ),
+    });
+    return this.#view({ key: "dns dotted queries", query, datacenter, make, freshness }, () => true, settings);
+  }
+
+  /** True also if no server tells, because a resolver would keep a wrong NXDOMAIN. */
+  hasDatacenter(datacenter: string, settings: Settings): MaybePromise<boolean> {
+    const { cluster } = this.#options.agent;
+    if (isOwn(datacenter, settings) || cluster.datacenters().includes(datacenter)) return true;
+    return (
+      cluster.currentDatacenters?.().then(
+        (all) => all.includes(datacenter),
+        () => true,
+      ) ?? false
+    );
   }
 
   /** Executes a prepared query. Undefined if there is no such query. */
@@ -303,6 +344,11 @@ function noted<View extends object>(
 function nodeViewOf(found: Answers["nodeServices"]): NodeView {
   const texts = found === undefined ? [] : encodedMeta(found.node);
   return { node: found?.node, texts, bytes: texts.reduce((sum, text) => sum + text.length, viewBytes) };
+}
+
+function dottedNamesOf(all: readonly string[]): DottedNames {
+  const names = all.flatMap((name) => (name.includes(".") ? [name.toLowerCase()] : []));
+  return { names, isOpen: false, bytes: viewBytes + sizeOf(names) };
 }
 
 function addressViewOf({ nodes: [node], services: [instance] }: Answers["byAddress"]): AddressView {

@@ -13,7 +13,7 @@ import { inTurns } from "../../core/time/turns.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, unreachable } from "../../core/types/errors.ts";
 import { finish } from "../../core/types/steps.ts";
-import { CatalogReads, type CatalogReadsOptions, isOwn } from "./catalog-reads.ts";
+import { CatalogReads, type CatalogReadsOptions, type DottedNames, isOwn } from "./catalog-reads.ts";
 import { type MaybePromise, then } from "./maybe-promise.ts";
 import {
   alias,
@@ -149,6 +149,12 @@ export class Lookup {
         return this.#node(target.node, target.datacenter, question, settings);
       case "address":
         return success([addressRecord(target.owner, settings.nodeTtl, target.address)]);
+      case "parent":
+        return this.#withoutRecords(this.#catalog.hasDatacenter(target.datacenter, settings), settings);
+      case "srvOnly":
+        return then(this.#catalog.serviceView(target.target, settings, question.freshness), ({ instances }) =>
+          this.#withoutRecords(instances.length > 0 || this.#hasServicesBelow(target.target, question, settings), settings),
+        );
       case "empty":
         return nothing;
       case "missing":
@@ -158,10 +164,33 @@ export class Lookup {
     }
   }
 
+  // Parents
+
+  /** The answer for a name without records. If nothing tells that it `exists`, it is missing. */
+  #withoutRecords(exists: MaybePromise<boolean>, settings: Settings): MaybePromise<Outcome> {
+    return then(exists instanceof Promise ? exists.catch(() => false) : exists, (isFound) =>
+      isFound ? this.#withSoaWhenEmpty(nothing, settings) : this.missing(settings),
+    );
+  }
+
+  /** "2.web" is a parent of "v1.2.web", "port.web" of "http.port.web", and "_v1" of "_web._v1". */
+  #hasServicesBelow(target: ServiceTarget, { labels, freshness }: Question, settings: Settings): MaybePromise<boolean> {
+    const { service, tag, through } = target;
+    if (tag === "") return through === undefined && service.startsWith("_") && labels[0] === service;
+    if (labels[0] === `_${service}`) return false;
+    const end = `.${tag}`;
+    return then(this.#catalog.serviceView({ ...target, tag: "" }, settings, freshness), ({ instances }) =>
+      instances.some(
+        ({ service: { tags, ports = [] } }) =>
+          (tag === "port" && ports.length > 0) || tags.some((own) => own.length > tag.length && own.toLowerCase().endsWith(end)),
+      ),
+    );
+  }
+
   // Services
 
   #service(view: ServiceView, target: ServiceTarget, question: Question, settings: Settings): MaybePromise<Outcome> {
-    if (view.instances.length === 0) return this.missing(settings);
+    if (view.instances.length === 0) return this.#withoutRecords(this.#hasServicesBelow(target, question, settings), settings);
     const datacenter = target.datacenter || settings.datacenter;
     const made =
       question.freshness.isStale && isOwn(datacenter, settings)
@@ -185,7 +214,12 @@ export class Lookup {
     if (executor === undefined) return { ...nothing, rcode: rcodes.notImplemented };
     const execution = { idOrName, sourceIp: sourceIpOf(question.host, question.subnet) };
     const answer = await this.#catalog.execute(executor, execution, datacenter, settings, question.freshness);
-    if (answer === undefined || answer.instances.length === 0) return this.missing(settings);
+    if (answer === undefined || answer.instances.length === 0) {
+      // Each query also has names of the form "_NAME._tcp".
+      const name = idOrName.replace(/(?:^|\.)_[^.]*$/, "");
+      const exists = name === "" || endsAnother(name, this.#catalog.dottedQueries(datacenter, settings, question.freshness));
+      return this.#withoutRecords(exists, settings);
+    }
     const entries = await inTurns(this.#options.clock, preparedEntries(answer, question.type, settings));
     return this.#instances(withoutLoops(entries, question.labels), question, settings);
   }
@@ -278,7 +312,11 @@ export class Lookup {
     if (type !== recordTypes.A && type !== recordTypes.AAAA && type !== recordTypes.ANY && type !== recordTypes.TXT)
       return nothing;
     return then(this.#catalog.nodeView(name, datacenter, settings, question.freshness), ({ node, texts }) => {
-      if (node === undefined) return this.missing(settings);
+      if (node === undefined)
+        return this.#withoutRecords(
+          endsAnother(name, this.#catalog.dottedNodes(datacenter, settings, question.freshness)),
+          settings,
+        );
       const addresses = type === recordTypes.TXT ? [] : this.#nodeRecords(node, datacenter, question, settings);
       return then(addresses, (records): Outcome => {
         const inAnswer = type === recordTypes.TXT || type === recordTypes.ANY;
@@ -378,6 +416,11 @@ const nothing = success(none);
 
 function success(answers: readonly DnsRecord[], { authorities = none, additionals = none }: Partial<Outcome> = {}): Outcome {
   return { rcode: rcodes.success, answers, authorities, additionals, more: false, anyFew: false };
+}
+
+function endsAnother(name: string, others: MaybePromise<DottedNames>): MaybePromise<boolean> {
+  const end = `.${name}`;
+  return then(others, ({ names, isOpen }) => isOpen || names.some((other) => other.endsWith(end)));
 }
 
 function someInstances(answers: readonly DnsRecord[], additionals: readonly DnsRecord[], more: boolean): Outcome {

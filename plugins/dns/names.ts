@@ -8,6 +8,9 @@
  *
  * Later versions of Consul also have names such as http.port.db.service.dc1.dc.consul, with the
  * name of a port, and with a keyword after the datacenter.
+ *
+ * A name with names below it exists, even without records (RFC 8020). Resolvers that minimise query
+ * names (RFC 9156) ask for each such parent first, and give up at NXDOMAIN.
  */
 import { type Bytes, fromHex } from "../../core/types/bytes.ts";
 import { formatIpv6 } from "../../core/go/ip.ts";
@@ -21,8 +24,15 @@ export type Target =
    * The name itself contains the address. `owner` is the name in lower case, in the primary domain.
    */
   | { readonly kind: "address"; readonly address: Bytes; readonly owner: string }
-  /** A PTR question. `address` is undefined if the name does not contain a complete address. */
-  | { readonly kind: "reverse"; readonly address: string | undefined }
+  /**
+   * A PTR question. `address` is undefined if the name does not contain a complete address.
+   * `isParent` says that it contains the beginning of one.
+   */
+  | { readonly kind: "reverse"; readonly address: string | undefined; readonly isParent: boolean }
+  /** A name without records, such as "service.dc1.consul". It exists if `datacenter` does. */
+  | { readonly kind: "parent"; readonly datacenter: string }
+  /** The name has only SRV records, and the question is for another type. */
+  | { readonly kind: "srvOnly"; readonly target: ServiceTarget }
   /** The name exists, but has no records. */
   | { readonly kind: "empty" }
   /** The name is in one of our zones, but does not exist. */
@@ -49,6 +59,7 @@ export interface Zones {
 }
 
 const missing: Target = { kind: "missing" };
+const qualifiers: ReadonlySet<string> = new Set(["dc", "ns", "ap"]);
 const keywords: ReadonlySet<string> = new Set(["service", "connect", "ingress", "node", "query", "addr"]);
 
 /** Splits a name into labels in lower case: "Consul." becomes ["consul"]. */
@@ -61,7 +72,8 @@ export function splitName(name: string): string[] {
 export function targetOf(labels: readonly string[], type: number, zones: Zones): Target {
   const above = zoneLength(labels, zones);
   if (above === undefined) {
-    return labels[labels.length - 1] === "arpa" ? { kind: "reverse", address: reversed(labels) } : { kind: "outside" };
+    if (labels[labels.length - 1] !== "arpa") return { kind: "outside" };
+    return { kind: "reverse", address: reversed(labels), isParent: beginsAddress(labels) };
   }
   for (let at = above - 1; at >= 0; at--) {
     const label = labels[at] as string;
@@ -71,7 +83,16 @@ export function targetOf(labels: readonly string[], type: number, zones: Zones):
     // SRV questions may leave out the word "service": "_db._tcp.consul".
     if (type === recordTypes.SRV && label.startsWith("_")) return keywordTarget(labels, at + 1, at + 1, above, "service");
   }
-  return missing;
+  const ofSrv = type === recordTypes.SRV ? missing : targetOf(labels, recordTypes.SRV, zones);
+  if (ofSrv.kind === "service") return { kind: "srvOnly", target: ofSrv };
+  return ofSrv.kind === "parent" ? ofSrv : parentOf(labels.slice(0, above));
+}
+
+/** `labels` may be the end of those between a keyword and the zone, such as "ap" and "dc1.dc". */
+function parentOf(labels: readonly string[]): Target {
+  const isHalf = labels.length % 2 === 1 && qualifiers.has(labels[0] as string);
+  const datacenter = datacenterOf(isHalf ? labels.slice(1) : labels);
+  return datacenter === undefined ? missing : { kind: "parent", datacenter };
 }
 
 /** Whether `labels` belong to the primary or the alternative domain. */
@@ -99,8 +120,9 @@ function endsWith(labels: readonly string[], suffix: readonly string[]): boolean
  */
 function keywordTarget(labels: readonly string[], end: number, after: number, above: number, keyword: string): Target {
   const datacenter = after === above ? "" : datacenterOf(labels.slice(after, above));
-  if (end < 1 || datacenter === undefined) return missing;
+  if (datacenter === undefined) return missing;
   const last = labels[end - 1] as string;
+  if (end === 0 || (end === 1 && keyword === "service" && last === "_tcp")) return { kind: "parent", datacenter };
   switch (keyword) {
     case "node":
       return { kind: "node", node: joined(labels, end), datacenter };
@@ -162,6 +184,7 @@ function datacenterOf(labels: readonly string[]): string | undefined {
  * ignored.
  */
 function addressTarget(labels: readonly string[], at: number, above: number, zones: Zones): Target {
+  if (at === 0) return { kind: "parent", datacenter: "" };
   if (at !== 1) return missing;
   const hex = labels[0] as string;
   const bytes = hex.length >> 1;
@@ -169,6 +192,12 @@ function addressTarget(labels: readonly string[], at: number, above: number, zon
   const address = fromHex(hex);
   if (address === undefined) return missing;
   return { kind: "address", address, owner: [...labels.slice(0, above), ...zones.domain].join(".") };
+}
+
+/** Whether the name is one such as "0.10.in-addr.arpa", which has addresses below it. */
+function beginsAddress(labels: readonly string[]): boolean {
+  const length = labels[labels.length - 2] === "ip6" ? 34 : 6;
+  return labels.length < length && reversed([...new Array<string>(length - labels.length).fill("0"), ...labels]) !== undefined;
 }
 
 /** Decodes the address in a name such as "4.3.2.1.in-addr.arpa", or in its IPv6 counterpart. */

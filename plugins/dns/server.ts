@@ -17,6 +17,7 @@ import { markedStale, withStaleTtl } from "./stale.ts";
 
 const flagAuthoritative = 0x0400;
 const flagRecursionAvailable = 0x0080;
+const rcodeMask = 0x0f;
 /**
  * How many questions may wait for a server or a recursor, of which one client can have half.
  * Further questions are dropped, and their clients ask again.
@@ -113,12 +114,24 @@ export class DnsServer {
     return then(outcome, (found) => {
       const now = this.#options.clock.monotonic();
       (target.kind === "reverse" ? this.#ptrQuery : this.#domainQuery).observe(now - began, now);
+      if (target.kind === "reverse" && target.isParent) return this.#reverseParent(kept, client, settings);
       if (found === undefined) return this.#recurse(kept, client, settings);
       const echoed = target.kind === "query" && found.rcode === rcodes.success ? scopedToSubnet(kept) : kept;
       if (!question.freshness.isStale) return this.#write(echoed, flagAuthoritative, found, transport, settings);
       this.#options.metrics.counter("dns.stale_answers").add(1);
       return this.#write(markedStale(echoed, found.rcode), flagAuthoritative, withStaleTtl(found), transport, settings);
     });
+  }
+
+  /** The recursors do not know the addresses of the catalog, so they cannot deny their parents. */
+  #reverseParent(query: DnsQuery, client: Client, settings: Settings): MaybePromise<Bytes | undefined> {
+    const empty = (of: DnsQuery) =>
+      this.#write(of, flagAuthoritative, { ...refused, rcode: rcodes.success }, client.transport, settings);
+    if (settings.recursors.length === 0) return empty(query);
+    const kept = retain(query);
+    return then(this.#recurse(kept, client, settings), (reply) =>
+      reply !== undefined && ((reply[3] as number) & rcodeMask) === rcodes.nameError ? empty(kept) : reply,
+    );
   }
 
   #recurse(query: DnsQuery, client: Client, settings: Settings): MaybePromise<Bytes | undefined> {

@@ -1,15 +1,19 @@
 /** A DNS client for tests that must run where `dig` is not installed. */
 import { connect } from "node:net";
 import dnsPacket, { type RecordType } from "dns-packet";
-import type { RunningAgent } from "./program.ts";
+
+interface DnsServer {
+  readonly address: string;
+  readonly ports: { readonly dns: number };
+}
 
 /**
  * Asks an agent over TCP, which loses no question. Resolves with the records of the answer as
  * `dig +short` prints them, or with the name of the error, such as "NXDOMAIN".
  */
-export async function lookUp(agent: RunningAgent, name: string, type: RecordType = "A"): Promise<readonly string[] | string> {
+export async function lookUp(agent: DnsServer, name: string, type: RecordType = "A"): Promise<readonly string[] | string> {
   const socket = connect(agent.ports.dns, agent.address);
-  socket.write(dnsPacket.streamEncode({ type: "query", id: 1, questions: [{ name, type }] }));
+  socket.write(dnsPacket.streamEncode({ type: "query", id: 1, flags: dnsPacket.RECURSION_DESIRED, questions: [{ name, type }] }));
   let received = Buffer.alloc(0);
   for await (const chunk of socket) {
     received = Buffer.concat([received, chunk]);

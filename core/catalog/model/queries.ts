@@ -58,7 +58,11 @@ export type Query =
   | { readonly kind: "kvHistoryRules" }
   /** The changes after a cursor, or all that are remembered. `resets` asks for the state. */
   | ({ readonly kind: "changes"; readonly after?: Cursor | undefined; readonly resets?: boolean | undefined } & ChangeSelection)
-  | ({ readonly kind: "nodes" } & Selection)
+  /**
+   * For DNS: `onePerDomain` leaves only the first of the nodes whose names are equal after their
+   * first dot. Servers of Consul ignore it.
+   */
+  | ({ readonly kind: "nodes"; readonly onePerDomain?: true } & Selection)
   | ({ readonly kind: "services" } & Pick<Selection, "nodeMeta" | "filter">)
   | ({ readonly kind: "serviceInstances" } & ServiceSelection)
   /** `node` may also be the beginning of a node ID, of two or more characters. */

@@ -37,8 +37,17 @@ const coordinatesToo: readonly Topic[] = [topics.coordinates];
 const idPrefixLengthMin = 2;
 
 export function nodes(tables: Tables, query: QueryOf<"nodes">, resultFilter?: ResultFilter): Selecting<Answers["nodes"]> {
-  const answer = select(tables, tables.nodes.rows(), query, nodeRows, resultFilter);
+  const selected = select(tables, tables.nodes.rows(), query, nodeRows, resultFilter);
+  const answer = query.onePerDomain ? onePerDomain(selected) : selected;
   return { index: atLeastOne(tables.maxIndex(topics.nodes)), answer, wakes: nodesOnly, stales: nearTopics(query.near) };
+}
+
+function* onePerDomain(all: Steps<Answers["nodes"]>): Steps<Answers["nodes"]> {
+  const seen = new Set<string>();
+  return yield* filtered(yield* all, ({ node }) => {
+    const domain = node.replace(/^[^.]*/, "");
+    return !seen.has(domain) && Boolean(seen.add(domain));
+  });
 }
 
 export function services(

@@ -110,6 +110,10 @@ class FakeStore {
           (name.length >= 2 ? this.nodes.find((one) => one.id.startsWith(name)) : undefined);
         return (node === undefined ? undefined : { node, services: [] }) as Answers[Kind];
       }
+      case "nodes":
+        return this.nodes as unknown as Answers[Kind];
+      case "preparedQueries":
+        return [] as unknown as Answers[Kind];
       case "byAddress": {
         const same = (address: string): boolean => {
           const ip = parseUnmappedIp(address);
@@ -161,6 +165,7 @@ export function fakeAgent(): FakeAgent {
   const held = {
     config: baseConfig as unknown as AgentConfig,
     store: store as unknown as StoreApi,
+    cluster: { datacenters: () => ["dc1", "dc2"] },
     tokens: { get: () => "" },
   };
   return {

@@ -250,6 +250,23 @@ describe("a name outside our zones", () => {
     assert.equal(bench.clock.pending, 0);
   });
 
+  it("exists if it begins an address, although the recursor denies it", async () => {
+    const { bench, port } = await asking(["9.9.9.9"]);
+    for (const [name, status] of [
+      ["0.10.in-addr.arpa", "NOERROR"],
+      ["d.f.ip6.arpa", "NOERROR"],
+      ["256.10.in-addr.arpa", "NXDOMAIN"],
+      ["9.0.0.10.in-addr.arpa", "NXDOMAIN"],
+    ] as const) {
+      bench.datagrams.deliver(port, client, encodeQuery(name, "A"));
+      await settle();
+      const asked = bench.datagrams.sent.at(-1);
+      bench.datagrams.deliver(asked?.from as number, recursor, recursorReply(asked?.payload as Bytes, 3));
+      await settle();
+      assert.equal(printReply(bench.datagrams.sent.at(-1)?.payload as Bytes)[0]?.split(" ")[0], status, name);
+    }
+  });
+
   it("believes only the recursor, and only a reply with its number and its question", async () => {
     const { bench, port } = await asking(["9.9.9.9"]);
     bench.datagrams.deliver(port, client, encodeQuery("example.com", "A"));
