@@ -16,6 +16,16 @@ address_of() { # VARIABLE INTERFACE
     fail "$1 is $2, but this container has no such interface with an IPv4 address"
 }
 
+# Prints the flags for one address: those in a variable, or else that for an interface.
+flags_for() { # VARIABLE FLAG VALUE INTERFACE
+  case $3 in
+  -*) printf '%s\n' "$3" && return ;;
+  ?*) echo "docker-entrypoint.sh: $1 is ignored, because it holds no flag such as $2=0.0.0.0" >&2 ;;
+  esac
+  [ -n "$4" ] || return 0
+  address=$(address_of "$1_INTERFACE" "$4") && echo "$2=$address"
+}
+
 # Asks the program's shell completion, so that this script needs no list of commands.
 is_subcommand() {
   case $1 in -* | help) return 0 ;; esac
@@ -43,14 +53,11 @@ fi
 # The added flags come first, so that those of the command win.
 if [ "$1" = consul ] && [ "${2:-}" = agent ]; then
   shift 2
-  if [ -n "${CONSUL_BIND_INTERFACE:-}" ]; then
-    address=$(address_of CONSUL_BIND_INTERFACE "$CONSUL_BIND_INTERFACE")
-    set -- "-bind=$address" "$@"
-  fi
-  if [ -n "${CONSUL_CLIENT_INTERFACE:-}" ]; then
-    address=$(address_of CONSUL_CLIENT_INTERFACE "$CONSUL_CLIENT_INTERFACE")
-    set -- "-client=$address" "$@"
-  fi
+  bind=$(flags_for CONSUL_BIND -bind "${CONSUL_BIND:-}" "${CONSUL_BIND_INTERFACE:-}")
+  client=$(flags_for CONSUL_CLIENT -client "${CONSUL_CLIENT:-}" "${CONSUL_CLIENT_INTERFACE:-}")
+  # A variable may hold several words. The brackets of an IPv6 address are no pattern.
+  set -f
+  set -- $bind $client "$@"
   # A folder that is named twice would be read twice.
   case " $* " in
   *-config-dir[=\ ]"$config "* | *-config-dir[=\ ]"$config/ "*) ;;

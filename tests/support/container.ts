@@ -32,7 +32,7 @@ const instructions = (name: string): string[] =>
 export function missingForContainers(): string | false {
   const reason = Network.missing();
   if (reason !== undefined) console.log(`SKIPPED: ${reason}`);
-  return reason ?? missingProgram("tini", "tini");
+  return reason ?? (missingProgram("tini", "tini") || missingProgram("busybox", "busybox"));
 }
 
 let executable: Promise<string> | undefined;

@@ -5,7 +5,7 @@ import { before } from "node:test";
 import { Container, missingForContainers, runContainer } from "../support/container.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { type Machine, Network } from "../support/network.ts";
-import { temporaryFolder } from "../support/program.ts";
+import { missingProgram, temporaryFolder } from "../support/program.ts";
 import { insist } from "../support/wait-limit.ts";
 
 interface Self {
@@ -13,6 +13,7 @@ interface Self {
   readonly DebugConfig: { readonly DataDir: string; readonly DevMode: boolean; readonly BindAddr: string; HTTPAddrs: string[] };
 }
 
+const needsNetcat = { skip: missingProgram("nc.openbsd", "netcat-openbsd") };
 const self = async (container: Container) => (await container.json("/v1/agent/self")) as Self;
 const ownerOf = (...path: string[]): number => statSync(join(...path)).uid;
 
@@ -71,6 +72,33 @@ describe("the container's entry point", { skip: missingForContainers() }, () => 
     const environment = { CONSUL_BIND_INTERFACE: "lo", CONSUL_CLIENT_INTERFACE: "eth0" };
     const { DebugConfig } = await self(await Container.run(test, { machine, command: ["agent"], environment }));
     assert.deepEqual([DebugConfig.BindAddr, DebugConfig.HTTPAddrs], ["127.0.0.1", [`tcp://${machine.address}:8500`]]);
+  });
+
+  it("adds the flags in CONSUL_BIND and CONSUL_CLIENT, which win over interfaces and lose to the command", async (test) => {
+    const environment = {
+      CONSUL_BIND: "-bind 127.0.0.2 -datacenter=east",
+      CONSUL_CLIENT: `-client=${machine.address}`,
+      CONSUL_BIND_INTERFACE: "eth9",
+      CONSUL_CLIENT_INTERFACE: "lo",
+    };
+    const { Config, DebugConfig } = await self(
+      await Container.run(test, { machine, command: ["agent", "-datacenter=west"], environment }),
+    );
+    assert.deepEqual(
+      [DebugConfig.BindAddr, DebugConfig.HTTPAddrs, Config.Datacenter],
+      ["127.0.0.2", [`tcp://${machine.address}:8500`], "west"],
+    );
+  });
+
+  it("passes the health checks of public compose files, which use wget and nc", needsNetcat, async (test) => {
+    const environment = { CONSUL_BIND: "0.0.0.0" };
+    const container = await Container.run(test, { machine, command: [], environment });
+    assert.match(container.output, /CONSUL_BIND is ignored/);
+    const url = "http://localhost:8500/v1/status/leader";
+    const checks = [`wget -q --spider ${url}`, `wget --no-verbose --tries=1 --spider ${url}`, `wget -qO- ${url}`];
+    const script = [...checks, "nc -z 127.0.0.1 8500", `! wget -q --spider ${url}/none`].join(" && ");
+    const { code, stderr } = await runContainer({ machine, command: ["ash", "-c", script] });
+    assert.equal(code, 0, stderr);
   });
 
   it("stops if an interface is missing, or CONSUL_LOCAL_CONFIG cannot be saved", async () => {
