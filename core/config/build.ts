@@ -92,6 +92,7 @@ export function buildConfig(settings: Settings, options: BuildOptions): AgentCon
     sections: sections(settings, options.sections),
   };
   values.refuseProblems();
+  warnings.push(...values.emptyTemplates);
   return config;
 }
 
@@ -169,7 +170,7 @@ function recursors(values: Values, host: Expander): readonly string[] {
   const found = values.list("recursors").flatMap((text) => {
     const expanded = expandTemplate(text, host);
     if (expanded.kind === "invalid") throw refuse(`Invalid DNS recursor template ${goQuote(text)}: ${expanded.problem}`);
-    return expanded.text.split(/\s+/).filter((word) => word !== "");
+    return values.noteIfEmpty("recursors", text, expanded.text.match(/\S+/g) ?? []);
   });
   const socket = found.find((address) => address.startsWith("unix://"));
   if (socket !== undefined) throw refuse(`DNS Recursors cannot be unix sockets: ${socket}`);

@@ -1,10 +1,9 @@
 /** The agent's own ports and addresses: where it listens, and how others reach it. */
 import { parseIp } from "../go/ip.ts";
-import { goQuote } from "../go/text.ts";
 import type { StringMap } from "../types/json.ts";
 import { detectAddress, type Expander, expandAddresses } from "./addresses/addresses.ts";
 import type { AgentConfig } from "./config.ts";
-import { refuse, type Values } from "./schema/values.ts";
+import { findsNothing, refuse, type Values } from "./schema/values.ts";
 
 export const portMax = 65535;
 
@@ -48,8 +47,10 @@ export function addressesOf(values: Values, host: Expander): OwnAddresses {
   const bindAddr = bindAddress(values, host);
   const ipv6 = bindAddr.includes(":");
   const ownFamily = values.text("advertise_addr") || values.text(ipv6 ? "advertise_addr_ipv6" : "advertise_addr_ipv4");
-  const advertiseAddr =
-    values.ip("advertise_addr", ownFamily) ?? (isAny(bindAddr) && ownFamily === "" ? detect(bindAddr, host) : bindAddr);
+  const given = values.ip("advertise_addr", ownFamily);
+  if (given === undefined && isAny(bindAddr) && ownFamily.includes("{{") && values.problems.length === 0)
+    throw refuse(`Advertise address cannot be 0.0.0.0, :: or [::]: ${findsNothing(ownFamily)}`);
+  const advertiseAddr = given ?? (isAny(bindAddr) && ownFamily === "" ? detect(bindAddr, host) : bindAddr);
   const v6 = advertiseAddr.includes(":");
   const advertiseAddrWan =
     values.ip(
@@ -76,7 +77,7 @@ function bindAddress(values: Values, host: Expander): string {
   const addresses = expandAddresses("bind_addr", text, host, problems);
   const [address] = addresses;
   if (address === undefined && text.includes("{{"))
-    throw refuse(problems[0] ?? `bind_addr cannot be empty: ${goQuote(text)} finds no address on this machine`);
+    throw refuse(problems[0] ?? `bind_addr cannot be empty: ${findsNothing(text)}`);
   if (address === undefined) throw refuse("bind_addr cannot be empty");
   if (addresses.length > 1)
     throw refuse("bind_addr cannot contain multiple addresses. Use 'addresses.{dns,http,https}' instead.");

@@ -20,9 +20,13 @@ import { configKeys } from "./keys.ts";
 
 const durationKeys = configKeys.filter((row) => row.type === "duration").map((row) => row.key);
 
+export const findsNothing = (template: string): string => `${goQuote(template)} finds no address on this machine`;
+
 export class Values {
   /** All that is wrong with single values. {@link refuseProblems} reports them together. */
   readonly problems: string[] = [];
+  /** Templates that find nothing. As in Consul, such a setting counts as empty. */
+  readonly emptyTemplates = new Set<string>();
   readonly #settings: Settings;
   readonly #host: Expander;
   readonly #durations = new Map<string, Millis>();
@@ -68,17 +72,25 @@ export class Values {
 
   /** One IP address, with templates filled in. Undefined when there is none. */
   ip(key: string, given: string = this.text(key)): string | undefined {
-    return given === "" ? undefined : expandIp(key, given, this.#host, this.problems);
+    const address = given === "" ? undefined : expandIp(key, given, this.#host, this.problems);
+    this.noteIfEmpty(key, given, address === undefined ? [] : [address]);
+    return address;
   }
 
   /** Several addresses, with templates filled in. */
   addresses(key: string): readonly ExpandedAddress[] {
-    return expandAddresses(key, this.text(key), this.#host, this.problems);
+    return this.noteIfEmpty(key, this.text(key), expandAddresses(key, this.text(key), this.#host, this.problems));
   }
 
   /** Addresses and names of others, with templates filled in. */
   hosts(key: string): readonly string[] {
-    return this.list(key).flatMap((text) => expandHost(key, text, this.#host, this.problems));
+    return this.list(key).flatMap((text) => this.noteIfEmpty(key, text, expandHost(key, text, this.#host, this.problems)));
+  }
+
+  /** Returns `found`, the addresses in `given`. */
+  noteIfEmpty<Address>(key: string, given: string, found: readonly Address[]): readonly Address[] {
+    if (found.length === 0 && given.includes("{{")) this.emptyTemplates.add(`${key}: ${findsNothing(given)}`);
+    return found;
   }
 
   /** A text with an address in it, such as a URL, with templates filled in. */

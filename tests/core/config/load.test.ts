@@ -426,6 +426,18 @@ describe("values", () => {
     await assert.rejects(loadConfig({ ...hcl("read_replica=true"), devMode: true }, configHost()), /cannot bootstrap a cluster/);
   });
 
+  it("with a template that finds nothing: it is named in the error, or in a warning", async () => {
+    const template = '"{{ GetInterfaceIP `none` }}"';
+    const named = `${template} finds no address on this machine`;
+    const load = (text: string) => loadConfig(hcl(text), configHost());
+    for (const key of ["bind_addr", 'bind_addr="0.0.0.0" advertise_addr', 'bind_addr="::" advertise_addr_ipv6'])
+      await assert.rejects(load(`${key}=${template}`), ({ message }: Error) => message.endsWith(named));
+    const texts = ["client_addr", "advertise_addr", "advertise_addr_wan", "serf_lan"].map((key) => [key, `${key}=${template}`]);
+    const lists = ["retry_join", "start_join_wan", "recursors"].map((key) => [key, `${key}=[${template}]`]);
+    for (const [key, text] of [...texts, ...lists, ["addresses.http", `addresses { http=${template} }`]])
+      assert.ok((await load(`bind_addr="127.0.0.1" ${text}`)).warnings.includes(`${key}: ${named}`), key);
+  });
+
   it("that only deserve a warning", async () => {
     const config = await loadConfig(
       hcl('node_name="a b" partition="a" enable_script_checks=true acl_enforce_version_8=true client_addr=""'),
