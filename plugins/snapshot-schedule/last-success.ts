@@ -6,7 +6,16 @@
  * learns the record only by asking other servers, so no caller can set it.
  */
 import { Fields, type RpcMethod, readCall, type ServerContext } from "../../core/agent/extension.ts";
-import { type Clock, type EpochMillis, type Logger, type Millis, messageOf, sameData, text, utf8 } from "../../core/plugin/mod.ts";
+import {
+  type Clock,
+  type EpochMillis,
+  type Logger,
+  type Millis,
+  messageOf,
+  sameData,
+  text,
+  utf8,
+} from "../../core/plugin/mod.ts";
 
 export interface Success {
   /** Random, and part of the name of each file, so that clusters can share a target. */

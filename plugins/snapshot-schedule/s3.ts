@@ -121,7 +121,9 @@ async function send(context: Context, s3: Settings["s3"] & { region: string }, r
   const signature = headers["authorization"]?.split("Signature=")[1] ?? "";
   const reason = describeError(answer.body, [accessKeyId, secretAccessKey, sessionToken, signature]);
   const isRetained = method === "DELETE" && answer.status < 500 && retained.test(reason);
-  throw new AgentError(isRetained ? "rejected" : "storage-failed", { message: `${asked}: status ${answer.status} ${reason}`.trim() });
+  throw new AgentError(isRetained ? "rejected" : "storage-failed", {
+    message: `${asked}: status ${answer.status} ${reason}`.trim(),
+  });
 }
 
 /** They are never kept, so they never expire. */

@@ -243,7 +243,9 @@ describe("scheduled snapshots in S3", { skip: "missing" in minio && minio.missin
       args: ["-dev", block(`access_key_id = "${keys.accessKeyId}" secret_access_key = "${keys.secretAccessKey}"`)],
     });
     await put(agent, "precious");
-    await until<SnapshotSchedule>(agent, path, ({ LastError }) => LastError.endsWith("status 404 NoSuchBucket: The specified bucket does not exist"));
+    await until<SnapshotSchedule>(agent, path, ({ LastError }) =>
+      LastError.endsWith("status 404 NoSuchBucket: The specified bucket does not exist"),
+    );
     await agent.said(/scheduled snapshot failed.*NoSuchBucket/);
 
     const bucket = `http://${address}/backups`;

@@ -9,7 +9,11 @@ import { describeError } from "../../../plugins/snapshot-schedule/s3-errors.ts";
 import { parseSettings, type Settings } from "../../../plugins/snapshot-schedule/settings.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
-const keys = { access_key_id: "AKIAIOSFODNN7", secret_access_key: "wJalrXUtnFEMI/K7MDENG", session_token: "FwoG/ZXIv+YXdz/EBYa==" };
+const keys = {
+  access_key_id: "AKIAIOSFODNN7",
+  secret_access_key: "wJalrXUtnFEMI/K7MDENG",
+  session_token: "FwoG/ZXIv+YXdz/EBYa==",
+};
 const cancel = new CancelSource();
 const xml = (message: string) => `<Error><Code>AccessDenied</Code><Message>${message}</Message><Request>all</Request></Error>`;
 
