@@ -14,8 +14,8 @@ type Roots = Answers["caRoots"];
 export const caRoots: ReadMethod<"caRoots"> = {
   method: "ConnectCA.Roots",
   kind: "caRoots",
-  encode: () => ({}),
-  decode: () => ({ kind: "caRoots" }),
+  encode: ({ existing }) => ({ ...(existing && { Existing: true }) }),
+  decode: (fields) => ({ kind: "caRoots", ...(fields.flag("Existing") && { existing: true }) }),
   encodeAnswer: (roots) => writeRoots(roots, encodeTime),
   decodeAnswer: decodeRoots,
 };

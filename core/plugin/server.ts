@@ -1,6 +1,6 @@
 /** The extension points of servers and of RPC. `proconsul/server` exports them. */
 import type { WriteOptions } from "../api/store.ts";
-import type { QueryKind } from "../catalog/model/queries.ts";
+import type { Query } from "../catalog/model/queries.ts";
 import type { RpcNeeds } from "../endpoints/dispatch/needs.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import type { RpcHandler } from "../rpc/server.ts";
@@ -83,13 +83,19 @@ export const leaderRoutines: ExtensionPoint<LeaderRoutine> = {
 /** Something that must be in the catalog before certain queries are answered. */
 export interface QueryPrerequisite {
   /** Called for every read, so it must be cheap. */
-  holdsBack(kind: QueryKind): boolean;
+  holdsBack(query: Query): boolean;
   /** A rejection is the answer to the query. */
   prepare(): Promise<void>;
 }
 
 /** Makes queries wait until the catalog has what they need. Client agents ignore this point. */
 export const queryPrerequisites: ExtensionPoint<QueryPrerequisite> = { name: "server.query-prerequisites" };
+
+/**
+ * Forbids every restore of a snapshot through this server, because the plugin owns the state. The
+ * text is the message of the error `permission-denied`. Client agents ignore this point.
+ */
+export const restoreRefusals: ExtensionPoint<string> = { name: "server.restore-refusals" };
 
 /**
  * A client agent awaits these before each connection to a server. Each must settle within

@@ -6,7 +6,7 @@
  *
  * The agent is a `snapshot_copy`, so its clients cannot write. settings.ts reads the configuration.
  */
-import { queryPrerequisites } from "../../core/agent/extension.ts";
+import { queryPrerequisites, restoreRefusals } from "../../core/agent/extension.ts";
 import { AgentError, type Millis, type Plugin, parseDuration } from "../../core/plugin/mod.ts";
 import { type HttpMiddleware, httpMiddleware } from "../http/extension.ts";
 import { Origin } from "./origin.ts";
@@ -14,6 +14,7 @@ import { Replica } from "./replica.ts";
 import { type FollowSettings, invalid, parseSettings } from "./settings.ts";
 
 const dnsMaxStaleDefault: Millis = 87_600 * 3_600_000;
+const restoreRefusal = "Permission denied: this agent follows a cluster. Restore the snapshot there";
 
 /** Makes the agent a replica if its configuration has the block `follow`. */
 export const followPlugin: Plugin<FollowSettings | undefined> = {
@@ -31,6 +32,7 @@ export const followPlugin: Plugin<FollowSettings | undefined> = {
     const origin = new Origin(settings, runtime.httpClient, agent.config.datacenter);
     const replica = new Replica({ settings, origin, server, runtime, logger });
     extend(httpMiddleware, { path: "/v1/*", handler: guard(replica) });
+    extend(restoreRefusals, restoreRefusal);
     // DNS and readers in this process do not pass through the middleware.
     extend(queryPrerequisites, {
       holdsBack: () => !replica.isReadable,
@@ -50,8 +52,8 @@ function guard(replica: Replica): HttpMiddleware["handler"] {
   const unavailable = (message: string) => new Response(message, { status: 503, headers: { "Retry-After": "1" } });
   return async (context, next) => {
     const { method, path } = context.req;
-    if (path === "/v1/snapshot" && method === "PUT")
-      return new Response("Permission denied: this agent follows a cluster. Restore the snapshot there", { status: 403 });
+    // The store refuses too, but only after the whole file has arrived.
+    if (path === "/v1/snapshot" && method === "PUT") return new Response(restoreRefusal, { status: 403 });
     if (aboutAgent.test(path)) return next();
     const refusal = await replica.refusal();
     if (refusal !== undefined) return unavailable(refusal);

@@ -60,6 +60,12 @@ async function throughProxy(
 }
 
 describe("consul doctor", () => {
+  it("makes no CA for the service mesh", async (test) => {
+    const agent = await start(test);
+    await finds(agent, [insecure], /^No problems found/m);
+    assert.deepEqual(await agent.json("/v1/connect/ca/roots?existing"), { ActiveRootID: "", TrustDomain: "", Roots: [] });
+  });
+
   it("gives no clean result if a path is missing, an answer is garbage, or the server is no agent", async (test) => {
     const agent = await start(test);
     await finds(agent, [insecure], /^No problems found/m);

@@ -42,6 +42,10 @@ describe("a server with TLS and ACLs", needsChromium, () => {
       await sees(card(page, "Memory"), /^Data takes \d+ % of its limit/);
       const certificate = (name: string) => card(page, "Certificates").getByRole("listitem").filter({ hasText: name });
       await certificate("Agent certificate").filter({ hasText: "expires in 9 days" }).locator(".h.warn").waitFor();
+      await Promise.all([page.waitForResponse(/connect\/ca\/roots/), page.reload()]);
+      assert.deepEqual(await agent.json("/v1/connect/ca/roots?existing"), { ActiveRootID: "", TrustDomain: "", Roots: [] });
+      await agent.json("/v1/connect/ca/roots");
+      await page.reload();
       await certificate("Service mesh root CA").locator(".h.ok").waitFor();
       await sees(card(page, "Releases"), `Proconsul ${proconsulVersion}`);
       await put("kv/written");

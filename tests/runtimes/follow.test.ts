@@ -79,6 +79,12 @@ describe("a replica", () => {
     await put(origin, "/v1/catalog/deregister", { Node: "n" });
     await shows(replica, "/v1/catalog/services", "{}");
     for (const path of ["/v1/kv/a/2", "/v1/snapshot"]) assert.equal((await replica.fetch(path, { method: "PUT" })).status, 403);
+    const snapshot = new Uint8Array(await (await origin.fetch("/v1/snapshot")).arrayBuffer());
+    await assert.rejects(async () => replica.api.snapshots?.restore(snapshot), {
+      code: "permission-denied",
+      message: /follows a cluster/,
+    });
+    await hasKeys(replica, "a/1");
   });
 
   it("starts afresh after a restore, and after a change of its settings", async () => {

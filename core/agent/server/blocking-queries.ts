@@ -17,7 +17,7 @@
  * Invariant: every answer was the catalog's state at some moment between question and answer.
  */
 import type { Catalog } from "../../catalog/catalog.ts";
-import type { Answers, QueryKind, QueryOf, Topic } from "../../catalog/model/queries.ts";
+import type { Answers, Query, QueryKind, QueryOf, Topic } from "../../catalog/model/queries.ts";
 import type { Subscription, Unwatch } from "../../catalog/tables/watch.ts";
 import { filteredIf, type Blocking, type ReadMeta, type Shared, type SharedRead } from "../../api/store.ts";
 import { type Clock, runSoon } from "../../ports/clock.ts";
@@ -132,10 +132,9 @@ export class QueryCache {
    * Returns the result of an earlier {@link read} with this key, if nothing it depends on has
    * changed.
    */
-  now<Rendered extends object>(key: string, holdsBack?: (kind: QueryKind) => boolean): Shared<Rendered> | undefined {
+  now<Rendered extends object>(key: string, holdsBack?: (query: Query) => boolean): Shared<Rendered> | undefined {
     const entry = this.#entries.get(key);
-    if (entry?.shared === undefined || entry.follower?.changed !== false || holdsBack?.(entry.request.query.kind))
-      return undefined;
+    if (entry?.shared === undefined || entry.follower?.changed !== false || holdsBack?.(entry.request.query)) return undefined;
     entry.used = true;
     this.#options.onQuery?.(entry.request.query, entry.found);
     return this.#withMeta(entry, entry.shared) as Shared<Rendered>;

@@ -23,13 +23,13 @@ import {
 } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command, CommandResult } from "../../catalog/model/commands.ts";
-import { answerOf, type Answers, type ItemOf, type QueryKind, type QueryOf } from "../../catalog/model/queries.ts";
+import { answerOf, type Answers, type ItemOf, type Query, type QueryKind, type QueryOf } from "../../catalog/model/queries.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { requireWritable } from "../../config/snapshot-copy.ts";
 import type { Clock, Random } from "../../ports/mod.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { noLeader, unreachable } from "../../types/errors.ts";
+import { AgentError, noLeader, unreachable } from "../../types/errors.ts";
 import type { LogIndex, Millis, NodeId } from "../../types/ids.ts";
 import type { Sessions } from "../leader/sessions.ts";
 import { ReadBarrier, readTimeout } from "./read-barrier.ts";
@@ -84,6 +84,7 @@ export class ServerStore implements StoreApi {
   readonly #sender: WriteSender;
   readonly #receiver: WriteReceiver;
   #prerequisites: readonly QueryPrerequisite[] = [];
+  #restoreRefusal: string | undefined;
 
   constructor(options: ServerStoreOptions) {
     const { clock, requests } = options;
@@ -102,6 +103,11 @@ export class ServerStore implements StoreApi {
     this.#prerequisites = prerequisites;
   }
 
+  /** With a `reason`, no restore begins here, whichever interface it comes through. */
+  refuseRestores(reason: string | undefined): void {
+    this.#restoreRefusal = reason;
+  }
+
   now(): number {
     return this.#options.clock.wall();
   }
@@ -118,7 +124,7 @@ export class ServerStore implements StoreApi {
   ): Promise<{ meta: ReadMeta; answer: Answers[Kind] }> {
     const remote = this.#remote(options.datacenter);
     if (remote !== undefined) return remote.read<Kind>(query, options);
-    for (const prerequisite of this.#prerequisites) if (prerequisite.holdsBack(query.kind)) await prerequisite.prepare();
+    for (const prerequisite of this.#prerequisites) if (prerequisite.holdsBack(query)) await prerequisite.prepare();
     return this.#options.metrics.timed(query, this.#options.clock, this.#read<Kind>(query, options, view));
   }
 
@@ -178,7 +184,7 @@ export class ServerStore implements StoreApi {
     catalog: Pick<CatalogView, "isLong" | "evaluate"> = this.#options.catalog,
   ): { meta: ReadMeta; answer: Answers[Kind] } | undefined {
     if (!this.isFresh(consistency)) return undefined;
-    if (this.#holdsBack(query.kind)) return undefined;
+    if (this.#holdsBack(query)) return undefined;
     // Only the rendering of a node's services takes long.
     if (query.kind !== "nodeServices" && catalog.isLong(query)) return undefined;
     const { index, answer, isFiltered } = catalog.evaluate<Kind>(query);
@@ -192,13 +198,12 @@ export class ServerStore implements StoreApi {
   ): Promise<Shared<Rendered>> {
     const remote = this.#remote(request.options.datacenter);
     if (remote !== undefined) return remote.readShared(request, blocking);
-    for (const prerequisite of this.#prerequisites) if (prerequisite.holdsBack(request.query.kind)) await prerequisite.prepare();
+    for (const prerequisite of this.#prerequisites) if (prerequisite.holdsBack(request.query)) await prerequisite.prepare();
     const at = blocking !== undefined && blocking.minIndex > 0 ? "once" : "soon";
     await this.#readBarrier.reach(request.options.consistency, { cancel: blocking?.cancel, at });
     const shared = await this.#options.queryCache.read(request, blocking);
     // The change that ended the wait may be the first of several that belong together.
-    if (at === "once" && this.#holdsBack(request.query.kind))
-      return this.readShared(request, { ...blocking, minIndex: 0, wait: 0 });
+    if (at === "once" && this.#holdsBack(request.query)) return this.readShared(request, { ...blocking, minIndex: 0, wait: 0 });
     if (request.options.consistency === "stale" || this.#options.raft.isLeader()) return shared;
     return { meta: this.#metaFor(request.options.consistency, shared.meta), rendered: shared.rendered };
   }
@@ -207,8 +212,8 @@ export class ServerStore implements StoreApi {
     return this.isFresh(consistency) ? this.#options.queryCache.now<Rendered>(key, this.#holdsBack) : undefined;
   }
 
-  readonly #holdsBack = (kind: QueryKind): boolean => {
-    for (const prerequisite of this.#prerequisites) if (prerequisite.holdsBack(kind)) return true;
+  readonly #holdsBack = (query: Query): boolean => {
+    for (const prerequisite of this.#prerequisites) if (prerequisite.holdsBack(query)) return true;
     return false;
   };
 
@@ -233,6 +238,8 @@ export class ServerStore implements StoreApi {
     const remote = this.#remote(options.datacenter);
     if (remote !== undefined) return remote.write(command, options);
     if (command.kind !== "barrier" && !restoreKinds.has(command.kind)) requireWritable(this.#options.currentConfig());
+    if (command.kind === "restoreBegin" && this.#restoreRefusal !== undefined)
+      throw new AgentError("permission-denied", { message: this.#restoreRefusal });
     const data = encodeCommand(command);
     if (this.#options.raft.isLeader()) {
       try {

@@ -127,7 +127,8 @@ export type ConnectQuery =
   | ({ readonly kind: "intentions"; readonly filter?: string } & LegacyReader)
   | ({ readonly kind: "intentionMatch"; readonly side: Side; readonly ends: readonly IntentionEnd[] } & LegacyReader)
   | ({ readonly kind: "intentionCheck"; readonly defaultAction: Intention["action"] } & Ends)
-  | { readonly kind: "caRoots" };
+  /** With `existing`, a cluster without a root answers with none, and does not make one. */
+  | { readonly kind: "caRoots"; readonly existing?: true };
 
 /** "hidden" stands for a record that the reader may not see. Consul denies such a request. */
 export interface ConnectAnswers {

@@ -176,7 +176,8 @@ async function certificates(agent: AgentReader, report: Report): Promise<void> {
     report.notes.push("The agent does not report when its certificates expire.");
   // The roots may need a leader, and the check of the quorum already tells if there is none.
   const hasLeader = (await agent.read<string>("/v1/status/leader")) !== "";
-  const roots = self.DebugConfig.ConnectEnabled && hasLeader ? await agent.read<CaRoots>("/v1/connect/ca/roots") : undefined;
+  const hasRoots = self.DebugConfig.ConnectEnabled && hasLeader;
+  const roots = hasRoots ? await agent.read<CaRoots>("/v1/connect/ca/roots", { stale: "", existing: "" }) : undefined;
   all.push(...activeRootOf(roots, agent.context.clock.wall()));
   for (const { name, left, state } of all) {
     const fix = name === "connect_ca" ? "Rotate it: consul connect ca set-config" : "Replace its files, and run consul reload.";

@@ -101,7 +101,7 @@ export class Ca implements ServedCa {
     const remote = this.#remote(where);
     if (remote !== undefined) return remote.configuration(where);
     await store.fresh(where.consistency, where.cancel);
-    return (await provider.record()).configuration;
+    return provider.configuration();
   }
 
   configure(configuration: CaConfiguration, where: WriteOptions = {}): Promise<void> {

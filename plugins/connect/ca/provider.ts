@@ -15,11 +15,12 @@ import {
 import {
   type AgentConfig,
   AgentError,
+  type Indexed,
   isObject,
   type JsonObject,
   type Logger,
   messageOf,
-  type QueryKind,
+  type Query,
   rejected,
   type Runtime,
   sameData,
@@ -65,9 +66,10 @@ export class CaProvider {
   }
 
   /** Whether the store must wait for {@link prepare} before it answers such a query. */
-  holdsBack(kind: QueryKind): boolean {
-    if (kind !== "caRoots" && kind !== "discoveryChain") return false;
+  holdsBack(query: Query): boolean {
+    if (query.kind !== "caRoots" && query.kind !== "discoveryChain") return false;
     const { catalog, currentConfig } = this.#options;
+    if (query.kind === "caRoots" && query.existing) return !currentConfig().connect.isEnabled;
     this.#hasReaders = currentConfig().connect.isEnabled;
     return !this.#hasReaders || catalog.ca === undefined;
   }
@@ -83,6 +85,15 @@ export class CaProvider {
     this.prepare().catch((error: unknown) =>
       this.#options.logger.log("warn", "failed to initialize the CA; the next request tries again", { error: messageOf(error) }),
     );
+  }
+
+  /** Before the primary datacenter has a root, this is what it will be made with. */
+  configuration(): CaConfiguration & Indexed {
+    const { catalog, currentConfig } = this.#options;
+    this.tools();
+    if (catalog.ca !== undefined) return catalog.ca.configuration;
+    if (!isPrimary(currentConfig())) throw uninitialised();
+    return { ...firstCaConfiguration(currentConfig().connect), createIndex: 0, modifyIndex: 0 };
   }
 
   async record(): Promise<CaRecord> {

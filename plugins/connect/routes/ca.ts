@@ -68,7 +68,7 @@ function roots(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   if ("error" in asked) throw new HttpError(400, "Bad request: The 'pem' query parameter must be a boolean value");
   const isPem = asked.value;
   return serveShared<"caRoots">(context, request, {
-    query: { kind: "caRoots" },
+    query: { kind: "caRoots", ...(request.query.has("existing") && { existing: true }) },
     layout: isPem ? "pem" : "",
     parameters,
     showConsistency: false,

@@ -14,6 +14,7 @@ import {
   done,
   effective,
   filter,
+  flag,
   json,
   jsonType,
   noAcl,
@@ -187,7 +188,11 @@ export const certificateTopic: Topic = {
     "GET /v1/connect/ca/roots": {
       summary: "List root certificates",
       acl: noAcl,
-      uses: [query("pem", boolean, "Answers with the certificates in PEM."), blocking],
+      uses: [
+        query("pem", boolean, "Answers with the certificates in PEM."),
+        query("existing", flag, "Makes no root if the cluster has none yet, and answers with an empty list."),
+        blocking,
+      ],
       answers: { 200: json(roots, "The roots.", { "application/pem-certificate-chain": string }) },
     },
     "GET /v1/agent/connect/ca/roots": {

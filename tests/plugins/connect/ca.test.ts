@@ -54,6 +54,19 @@ describe("the certificate authority", () => {
         await assert.rejects(act(agent), /Connect must be enabled/);
   });
 
+  it("is not made by a read of the existing roots or of its configuration, also at a client", async () => {
+    await using server = await createAgent({ config: { connect } });
+    await using client = await createAgent({ config: { server: false, node_name: "c1", retry_join: [server.joinAddress] } });
+    const read = async (agent: Agent, path: string) => JSON.parse(await (await agent.fetch(`/v1/connect/ca/${path}`)).text());
+    const { Config } = await read(server, "configuration");
+    assert.deepEqual((await read(client, "configuration")).Config, Config);
+    for (const agent of [client, server]) assert.deepEqual((await read(agent, "roots?existing")).Roots, []);
+    const roots = await read(client, "roots");
+    assert.equal(roots.Roots.length, 1);
+    for (const agent of [client, server]) assert.deepEqual(await read(agent, "roots?existing"), roots);
+    assert.deepEqual((await read(server, "configuration")).Config, Config);
+  });
+
   it("has one root if all servers need it at once, and rotates at any of them", async () => {
     await using cluster = await createCluster({ servers: 3, config: { connect } });
     const ids = async () =>

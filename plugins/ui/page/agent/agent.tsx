@@ -55,7 +55,7 @@ function Certificates({ metrics }: { metrics: Metrics }) {
   const debug = self.value?.DebugConfig;
   const roots = useLive<CaRoots>(debug?.ConnectEnabled ? "connect/ca/roots" : undefined, {
     every: minute,
-    query: { dc: undefined },
+    query: { dc: undefined, existing: "true" },
   });
   const own = certificatesOf(metrics, debug?.AutoEncryptTLS === true);
   const time = now.value;
