@@ -6,7 +6,8 @@
  * once for all changes that are made in it together.
  * A failed sync is never repeated, because afterwards nobody knows what the disk holds.
  */
-import { dirname, join, relative, sep } from "node:path";
+import type { Dirent } from "node:fs";
+import { dirname, join } from "node:path";
 import type { FileStore } from "../../core/ports/storage.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
@@ -29,11 +30,11 @@ import { errnoOf } from "./go-errors.ts";
 /** Most bytes of a file. A larger one was not written by the agent. */
 const fileBytesMax = 64 * 1024 * 1024;
 /** Names of the files that `replaceFile` leaves behind if its process is killed. */
-const unfinishedPattern = /\.\d+-\d+\.tmp$/;
+const unfinishedPattern = /\.proconsul-\d+-\d+\.tmp$/;
 
 /** Writes a whole file under another name, syncs it, and renames it over the old one. */
 async function replaceFile(fileSystem: FileSystem, path: string, content: Bytes): Promise<void> {
-  const temporary = `${path}.${process.pid}-${++temporaries}${unfinishedSuffix}`;
+  const temporary = `${path}.proconsul-${process.pid}-${++temporaries}${unfinishedSuffix}`;
   try {
     await closing(await openFile(fileSystem, temporary, "new", syncedWrites), async (handle) => {
       await writeAll(handle, content);
@@ -66,6 +67,8 @@ export class NodeFileStore implements FileStore {
   readonly #pending = new Map<string, Promise<void>>();
   /** By folder, the changes that wait for the same sync, while others may still join them. */
   readonly #groups = new Map<string, { readonly changes: Promise<void>[]; readonly synced: Promise<void> }>();
+  /** By folder, its sweep. Undefined while this store does not sweep. */
+  #swept: Map<string, Promise<void>> | undefined;
 
   constructor(root: string, reserved: readonly string[], fileSystem: FileSystem = nodeFileSystem) {
     this.#root = root;
@@ -75,6 +78,7 @@ export class NodeFileStore implements FileStore {
 
   async get(name: string): Promise<Bytes | undefined> {
     const path = this.#path(name);
+    await this.#sweepOnce(dirname(path));
     await this.#pending.get(name);
     try {
       return await this.#fileSystem.readSmall(path, fileBytesMax);
@@ -119,21 +123,19 @@ export class NodeFileStore implements FileStore {
     const folder = prefix.slice(0, prefix.lastIndexOf("/") + 1);
     if (folder !== "") checkedFileName(folder.slice(0, -1));
     await Promise.all(this.#pending.values());
+    await this.#sweepOnce(join(this.#root, folder, "."));
     const names: string[] = [];
-    await this.#collect(join(this.#root, folder), names, (name) => !name.endsWith(unfinishedSuffix));
-    return names.filter((name) => name.startsWith(prefix)).sort();
+    await this.#collect(folder, prefix, names);
+    return names.sort();
   }
 
   /**
-   * Removes unfinished files of processes that were killed, and syncs the names that they have
-   * changed, because this process builds on them. Errors are ignored, so that an agent with a
-   * broken disk still starts.
+   * Call this first, and only with the lock of the directory. From now on, each folder is swept
+   * before its first use. Other folders, such as `lost+found` or a backup, are never opened.
    */
   async sweep(): Promise<void> {
-    const names: string[] = [];
-    const folders = await this.#collect(this.#root, names, (name) => unfinishedPattern.test(name));
-    for (const name of names) await this.#fileSystem.unlink(join(this.#root, name)).catch(() => undefined);
-    for (const folder of folders) await syncDirectory(this.#fileSystem, folder).catch(() => undefined);
+    this.#swept = new Map();
+    await this.#sweepOnce(join(this.#root, "."));
   }
 
   /** Waits until all changes are finished. */
@@ -142,27 +144,45 @@ export class NodeFileStore implements FileStore {
   }
 
   /**
-   * Adds the names of the files below a directory. A symbolic link is a name of its own and is not
-   * followed. Returns the directories that it has read.
+   * Removes unfinished files of processes that were killed, and syncs the names that they have
+   * changed, because this process builds on them. Errors are ignored, so that an agent with a
+   * broken disk still starts.
    */
-  async #collect(directory: string, names: string[], wanted: (name: string) => boolean): Promise<readonly string[]> {
-    let found: Awaited<ReturnType<typeof readTyped>>;
+  #sweepOnce(folder: string): Promise<void> | undefined {
+    if (this.#swept === undefined) return undefined;
+    const fileSystem = this.#fileSystem;
+    const sweep = async (): Promise<void> => {
+      for (const name of await fileSystem.readdir(folder))
+        if (unfinishedPattern.test(name)) await fileSystem.unlink(join(folder, name)).catch(() => undefined);
+      await syncDirectory(fileSystem, folder);
+    };
+    const swept = this.#swept.get(folder) ?? sweep().catch(() => undefined);
+    this.#swept.set(folder, swept);
+    return swept;
+  }
+
+  /**
+   * Adds the names that start with `prefix` and lie below `folder`, which is "" or ends in "/". A
+   * symbolic link is a name of its own and is not followed. So is a further folder that this user
+   * may not read: its name ends in "/".
+   */
+  async #collect(folder: string, prefix: string, names: string[]): Promise<void> {
+    const directory = join(this.#root, folder);
+    let found: Dirent[];
     try {
-      found = await readTyped(this.#fileSystem, directory);
+      found = await this.#fileSystem.readdir(directory, { withFileTypes: true });
     } catch (error) {
       const code = errnoOf(error);
-      if (code === "ENOENT" || code === "ENOTDIR") return [];
-      throw storageFailed(`list ${directory}`, error);
+      if (code === "EACCES" && !prefix.startsWith(folder)) names.push(folder);
+      else if (code !== "ENOENT" && code !== "ENOTDIR") throw storageFailed(`list ${directory}`, error);
+      return;
     }
-    const folder = relative(this.#root, directory).split(sep).join("/");
-    const read = [directory];
     for (const entry of found) {
-      const name = folder === "" ? entry.name : `${folder}/${entry.name}`;
-      if (this.#reserved.has(name)) continue;
-      if (entry.isDirectory()) read.push(...(await this.#collect(join(directory, entry.name), names, wanted)));
-      else if (!isBeaconName(entry.name) && wanted(entry.name)) names.push(name);
+      const name = folder + entry.name;
+      if (!name.startsWith(prefix) || this.#reserved.has(name)) continue;
+      if (entry.isDirectory()) await this.#collect(`${name}/`, prefix, names);
+      else if (!isBeaconName(entry.name) && !name.endsWith(unfinishedSuffix)) names.push(name);
     }
-    return read;
   }
 
   async #inTurn(name: string, act: string, change: (path: string) => Promise<void>): Promise<void> {
@@ -170,6 +190,7 @@ export class NodeFileStore implements FileStore {
     const before = this.#pending.get(name);
     const done = (async () => {
       await before?.catch(() => undefined); // its own caller gets this error
+      await this.#sweepOnce(dirname(path));
       try {
         await change(path);
       } catch (error) {
@@ -225,8 +246,4 @@ export class NodeFileStore implements FileStore {
 function ignoreMissing(error: unknown): void {
   const code = errnoOf(error);
   if (code !== "ENOENT" && code !== "ENOTDIR") throw error;
-}
-
-function readTyped(fileSystem: FileSystem, directory: string) {
-  return fileSystem.readdir(directory, { withFileTypes: true });
 }

@@ -69,3 +69,8 @@ export function isDiskFailure(error: unknown): boolean {
 
 /** The names of unfinished files end like this. They are removed when their directory is opened. */
 export const unfinishedSuffix = ".tmp";
+
+/** The unfinished files among `names` whose final names match `pattern`. Others are not ours. */
+export function unfinishedNames(names: readonly string[], pattern: RegExp): readonly string[] {
+  return names.filter((name) => name.endsWith(unfinishedSuffix) && pattern.test(name.slice(0, -unfinishedSuffix.length)));
+}

@@ -199,7 +199,9 @@ export class WalRaftStore implements RaftStore {
    */
   async #requireRoom(): Promise<void> {
     const directory = this.#directory;
-    for (const name of WalLog.sort(await directory.list()).unfinished) await directory.remove(name);
+    const names = await directory.list();
+    for (const name of WalLog.sort(names).unfinished) await directory.remove(name);
+    if (names.includes(probeName)) await directory.remove(probeName);
     const file = await directory.open(probeName, "create");
     try {
       // The offset also tests a limit on the size of files. The hole before it takes no space.

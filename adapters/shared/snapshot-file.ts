@@ -27,7 +27,7 @@ export const snapshotsKept = 2;
 
 /** Version of the head's format, and of everything that follows it. */
 export const snapshotVersion = 1;
-const namePattern = /^(\d{1,16})-(\d{1,16})-(\d{1,16})\.snap$/;
+export const snapshotNamePattern = /^(\d{1,16})-(\d{1,16})-(\d{1,16})\.snap$/;
 
 export type SnapshotHead = Omit<SnapshotMeta, "id" | "size">;
 
@@ -98,7 +98,7 @@ export class FrameReader {
 /** `stamp` distinguishes snapshots of the same index. It is an integer of up to 16 digits. */
 export function snapshotName({ term, index }: Pick<SnapshotHead, "term" | "index">, stamp: number): string {
   const name = `${term}-${index}-${stamp}.snap`;
-  assert(namePattern.test(name), "a snapshot is found by its name");
+  assert(snapshotNamePattern.test(name), "a snapshot is found by its name");
   return name;
 }
 
@@ -114,7 +114,7 @@ export function belongsTo(name: string, { term, index }: SnapshotHead): boolean 
 export function snapshotNames(names: readonly string[]): readonly string[] {
   const found: { readonly name: string; readonly index: number; readonly stamp: number }[] = [];
   for (const name of names) {
-    const match = namePattern.exec(name);
+    const match = snapshotNamePattern.exec(name);
     if (match !== null) found.push({ name, index: Number(match[2]), stamp: Number(match[3]) });
   }
   found.sort((left, right) => right.index - left.index || right.stamp - left.stamp);

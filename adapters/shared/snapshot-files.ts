@@ -13,7 +13,7 @@ import type { Clock } from "../../core/ports/clock.ts";
 import type { SnapshotMeta, SnapshotStore } from "../../core/ports/storage.ts";
 import { type Bytes, concat, emptyBytes } from "../../core/types/bytes.ts";
 import { AgentError, assert } from "../../core/types/errors.ts";
-import { type Directory, type OpenFile, unfinishedSuffix } from "./directory.ts";
+import { type Directory, type OpenFile, unfinishedNames, unfinishedSuffix } from "./directory.ts";
 import {
   decodeHead,
   encodeHead,
@@ -29,6 +29,7 @@ import {
   type SnapshotHead,
   snapshotMagic,
   snapshotName,
+  snapshotNamePattern,
   snapshotNames,
   snapshotsKept,
 } from "./snapshot-file.ts";
@@ -79,7 +80,7 @@ export class SnapshotFiles implements SnapshotStore {
     const { directory } = this.#options;
     try {
       await directory.make();
-      for (const name of await directory.list()) if (name.endsWith(unfinishedSuffix)) await directory.remove(name);
+      for (const name of unfinishedNames(await directory.list(), snapshotNamePattern)) await directory.remove(name);
       await directory.sync();
     } catch (error) {
       throw error instanceof AgentError ? error : directory.failed(`open the snapshots in ${directory.path}`, error);

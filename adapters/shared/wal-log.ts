@@ -23,7 +23,7 @@ import type { HardState, LogEntry } from "../../core/ports/storage.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, assert } from "../../core/types/errors.ts";
 import type { LogIndex } from "../../core/types/ids.ts";
-import { unfinishedSuffix } from "./directory.ts";
+import { unfinishedNames, unfinishedSuffix } from "./directory.ts";
 import {
   decodeSegmentHeader,
   encodeRecord,
@@ -113,7 +113,7 @@ export class WalLog {
   static sort(names: readonly string[]): { readonly segments: readonly string[]; readonly unfinished: readonly string[] } {
     return {
       segments: names.filter((name) => segmentPattern.test(name)).sort(),
-      unfinished: names.filter((name) => name.endsWith(unfinishedSuffix)),
+      unfinished: unfinishedNames(names, segmentPattern),
     };
   }
 

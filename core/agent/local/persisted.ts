@@ -83,6 +83,9 @@ export function createPersisted(options: PersistedOptions): Persisted {
   };
 }
 
+/** Other files are unfinished ones of Consul, or somebody's copies. */
+const hashedName = /\/(?:[0-9a-f]{32}|[0-9a-f]{64})$/;
+
 class Folder {
   readonly #options: PersistedOptions;
   readonly #path: string;
@@ -136,8 +139,8 @@ class Folder {
     this.#names = new Set(names);
     // If an ID has two files, that by MD5 is the newer one, and it has the shorter name.
     for (const name of names.sort((left, right) => left.length - right.length)) {
-      if (name.endsWith("tmp")) {
-        logger.log("warn", "Ignoring a temporary file that an agent did not finish", { file: name });
+      if (!hashedName.test(name)) {
+        logger.log("warn", "Ignoring a file that is not named as a persisted registration is", { file: name });
         continue;
       }
       if (turns.over) await turns.next();

@@ -153,13 +153,32 @@ describe("a data directory", () => {
       assert.equal(text((await files.get("device")) ?? utf8("")), "x");
     }));
 
-  it("is rid of what killed processes had not finished", () =>
+  it("works beside folders that its user may not read, such as lost+found", () =>
     inTemporary(async (directory) => {
-      await mkdir(join(directory, "services"));
-      for (const name of ["services/a.12-3.tmp", "node-id.9-1.tmp", "mine.tmp", "services/b"])
+      for (const folder of ["lost+found", "services", "services/private"]) await mkdir(join(directory, folder));
+      const read: string[] = [];
+      const guarded = async (path: string, options: { withFileTypes: true }) => {
+        read.push(path);
+        if (/found|private/.test(path)) throw Object.assign(new Error("permission denied"), { code: "EACCES" });
+        return readdir(path, options);
+      };
+      const files = new NodeFileStore(directory, [], { ...nodeFileSystem, readdir: guarded as FileSystem["readdir"] });
+      await files.sweep();
+      await files.put("services/a", utf8("x"));
+      assert.deepEqual(await files.list("ser"), ["services/a", "services/private/"]);
+      assert.doesNotMatch(read.join(), /found/);
+      await assert.rejects(files.list("services/private/"), /permission denied/);
+    }));
+
+  it("loses the unfinished files of killed agents in the folders that are used, and no other file", () =>
+    inTemporary(async (directory) => {
+      for (const folder of ["services", "backup"]) await mkdir(join(directory, folder));
+      const others = ["backup/a.proconsul-1-2.tmp", "report.2026-12.tmp", "services/b"];
+      for (const name of ["services/a.proconsul-12-3.tmp", "node-id.proconsul-9-1.tmp", ...others])
         await writeFile(join(directory, name), "x");
       const files = new NodeFileStore(directory, []);
       await files.sweep();
-      assert.deepEqual((await readdir(directory, { recursive: true })).sort(), ["mine.tmp", "services", "services/b"]);
+      assert.deepEqual(await files.list("services/"), ["services/b"]);
+      assert.deepEqual((await readdir(directory, { recursive: true })).sort(), ["backup", "services", ...others].sort());
     }));
 });

@@ -72,6 +72,14 @@ describe("registrations on the disk", () => {
     assert.equal(disk.size, 0);
   });
 
+  it("do not include somebody's copy of a file, which is left alone", async () => {
+    const copy = `${nameOf("services", "md5", "web")}.bak`;
+    const { disk, logged, persisted } = diskWith({ [copy]: ofConsul(1) });
+    assert.deepEqual(await persisted.services(), []);
+    assert.deepEqual([...disk.keys()], [copy]);
+    assert.match(logged.join(), /"warn".*\.bak/);
+  });
+
   for (const [content, reason] of [
     ['{"Token":"secret', /no JSON object/],
     ['{"Token":"secret","Service":{"Service":"web","Port":"80"}}', /Port is not a whole number/],
@@ -80,9 +88,9 @@ describe("registrations on the disk", () => {
     ["{}", /no name/],
   ] as const)
     it(`that cannot be read are reported and left alone: ${content}`, async () => {
-      const { disk, logged, persisted } = diskWith({ "services/any": content });
+      const { disk, logged, persisted } = diskWith({ [nameOf("services", "md5", "web")]: content });
       assert.deepEqual(await persisted.services(), []);
-      assert.match(logged.join(), /"error".*services\/any/);
+      assert.match(logged.join(), /"error".*services\/[0-9a-f]{32}/);
       assert.match(logged.join(), reason);
       assert.doesNotMatch(logged.join(), /secret/);
       assert.equal(disk.size, 1);
