@@ -40,8 +40,8 @@ interface BunSockets {
  * consumes one such report.
  */
 const sendAttemptsMax = 4;
-/** SO_REUSEADDR, in the numbers of libuv, which Bun's node:dgram passes here, too. */
-const reuseAddress = 4;
+/** The flag with which Bun sets SO_REUSEPORT: sockets of the same user may share the port. */
+const reusePort = 4;
 /** A server's answers of one turn leave with one call of the system, up to this many. */
 const answersPerBatchMax = 32;
 
@@ -70,7 +70,7 @@ async function open(
       hostname: at.host,
       port: at.port,
       binaryType: "uint8array",
-      ...(reuse.reuseAddr === true ? { flags: reuseAddress } : {}),
+      ...(reuse.reusePort || reuse.reuseAddr ? { flags: reusePort } : {}),
       socket: {
         data: (_socket, payload, port, host) =>
           receive({ from: { host: fromSocketHost(host), port }, payload, receivedAt: clock.monotonic() } satisfies Packet),

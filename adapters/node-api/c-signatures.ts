@@ -1,6 +1,11 @@
 /** The functions of the C library that are used. Each returns -1 if it fails. */
 export interface CFunctions {
   socket(family: number, kind: number, protocol: number): number;
+  setsockopt(descriptor: number, level: number, option: number, value: Int32Array, length: number): number;
+  getsockopt(descriptor: number, level: number, option: number, value: Int32Array, length: Int32Array): number;
+  getsockname(descriptor: number, address: Uint8Array, length: Int32Array): number;
+  connect(descriptor: number, address: Uint8Array, length: number): number;
+  bind(descriptor: number, address: Uint8Array, length: number): number;
   sendto(descriptor: number, bytes: Uint8Array, length: number, flags: number, to: Uint8Array, toLength: number): number | bigint;
   close(descriptor: number): number;
   clock_gettime(clock: number, time: BigInt64Array): number;
@@ -20,6 +25,11 @@ export interface Signature {
 
 export const signatures: Readonly<Record<keyof CFunctions, Signature>> = {
   socket: { parameters: ["i32", "i32", "i32"], result: "i32" },
+  setsockopt: { parameters: ["i32", "i32", "i32", "buffer", "u32"], result: "i32" },
+  getsockopt: { parameters: ["i32", "i32", "i32", "buffer", "buffer"], result: "i32" },
+  getsockname: { parameters: ["i32", "buffer", "buffer"], result: "i32" },
+  connect: { parameters: ["i32", "buffer", "u32"], result: "i32" },
+  bind: { parameters: ["i32", "buffer", "u32"], result: "i32" },
   sendto: { parameters: ["i32", "buffer", "usize", "i32", "buffer", "u32"], result: "isize" },
   close: { parameters: ["i32"], result: "i32" },
   clock_gettime: { parameters: ["i32", "buffer"], result: "i32" },

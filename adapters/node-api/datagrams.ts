@@ -12,6 +12,7 @@ import { builtin } from "./builtin.ts";
 import { datagramsOver, type Reuse } from "./every-address.ts";
 import { bindErrorCode, errnoOf, goText, isShortage } from "./go-errors.ts";
 import { requireNetwork } from "./permissions.ts";
+import { libraryForReusePort, rebindWithReusePort } from "./reuse-port.ts";
 
 const dgram = builtin<typeof import("node:dgram")>("node:dgram");
 const net = builtin<typeof import("node:net")>("node:net");
@@ -64,9 +65,17 @@ function open(
       reject(new AgentError(code, { message: `listen udp ${formatAddress(at)}: bind: ${goText(error)}`, cause: error }));
     };
     socket.once("error", refuse);
-    socket.bind({ address: at.host, port: at.port, exclusive: true }, () => {
+    const library = reuse.reusePort === true ? libraryForReusePort() : undefined;
+    const first = library === undefined ? { address: at.host, port: at.port } : { port: 0 };
+    socket.bind({ ...first, exclusive: true }, () => {
       socket.off("error", refuse);
-      resolve(new NodeDatagramSocket(socket, clock, receive, batches));
+      const { address: host, port } = socket.address();
+      try {
+        if (library !== undefined) rebindWithReusePort(library, port, at);
+        resolve(new NodeDatagramSocket(socket, library === undefined ? { host, port } : at, clock, receive, batches));
+      } catch (error) {
+        refuse(error as Error);
+      }
     });
   });
 }
@@ -155,11 +164,10 @@ class NodeDatagramSocket implements DatagramSocket {
   #asking: Question | undefined;
 
   /** With `batches`, packets are questions, and their answers leave together. */
-  constructor(socket: Socket, clock: Clock, receive: (packet: Packet) => void, batches: Batches | undefined) {
+  constructor(socket: Socket, local: Address, clock: Clock, receive: (packet: Packet) => void, batches: Batches | undefined) {
     this.#socket = socket;
     this.#receive = receive;
-    const bound = socket.address();
-    this.local = { host: bound.address, port: bound.port };
+    this.local = local;
     // Some systems report here that the other side refused a packet (ICMP). Datagrams promise no
     // delivery, so that is ignored.
     socket.on("error", () => {});

@@ -23,9 +23,14 @@ import { isGranted } from "./permissions.ts";
 
 /** The other sockets that may have the port of a socket. The names are those of node:dgram. */
 export interface Reuse {
-  /** Sockets at other addresses, and members of a multicast group. */
+  /** Members of a multicast group. On Linux: any socket of any user. */
   readonly reuseAddr?: boolean;
+  /** Sockets of the same user. */
+  readonly reusePort?: boolean;
 }
+
+/** For the sockets of one server. Each system has its own option for that. */
+const shared: Reuse = process.platform === "linux" ? { reusePort: true } : { reuseAddr: true };
 
 /** Opens one socket. */
 export type OpenSocket = (at: Address, receive: (packet: Packet) => void, reuse: Reuse) => Promise<DatagramSocket>;
@@ -55,7 +60,7 @@ async function bindEverywhere(
   at: Address,
   receive: (packet: Packet) => void,
 ): Promise<DatagramSocket> {
-  // A socket with `reuseAddr` does not notice that another program has the port. This one does.
+  // A socket that shares its port does not notice that another program has the port. This one does.
   const probe = await open(at, () => {}, {});
   const { port } = probe.local;
   await probe.close();
@@ -111,7 +116,9 @@ class WildcardSocket implements DatagramSocket {
   }
 
   async start(at: Address): Promise<this> {
-    this.#any = await this.#open(at, (packet) => this.#deliver(packet, undefined), { reuseAddr: true });
+    const deliver = (packet: Packet): void => this.#deliver(packet, undefined);
+    // On a system that cannot share the port, this socket alone serves all addresses.
+    this.#any = await this.#open(at, deliver, shared).catch(() => this.#open(at, deliver, {}));
     await this.#newSockets();
     return this;
   }
@@ -119,7 +126,8 @@ class WildcardSocket implements DatagramSocket {
   send(to: Address, payload: Bytes): void {
     const via = Asker.socketFor(to);
     if (via !== undefined) via.send(to, payload);
-    else if (!(to instanceof Asker) || this.#searches >= searchesMax) this.#any?.send(to, payload);
+    // Without sockets of single addresses, the runtime cannot share a port, and no search helps.
+    else if (!(to instanceof Asker) || this.#own.size === 0 || this.#searches >= searchesMax) this.#any?.send(to, payload);
     else {
       this.#searches++;
       void this.#whereAsked(to).then((socket) => {
@@ -176,7 +184,7 @@ class WildcardSocket implements DatagramSocket {
     const known = this.#own.get(host);
     if (known !== undefined || this.#own.size >= addressesMax || this.#closed) return known;
     const deliver = (packet: Packet): void => this.#deliver(packet, socket);
-    const socket = await this.#open({ host, port: this.local.port }, deliver, { reuseAddr: true }).catch(() => undefined);
+    const socket = await this.#open({ host, port: this.local.port }, deliver, shared).catch(() => undefined);
     if (socket === undefined) return undefined;
     const other = this.#own.get(host);
     if (other !== undefined || this.#closed) await socket.close();

@@ -50,7 +50,7 @@ export function guardedFileSystem(fileSystem: FileSystem, permit: () => Promise<
   };
 }
 
-const directoryMode = 0o755;
+const directoryMode = 0o700;
 const fileMode = 0o600;
 
 /**

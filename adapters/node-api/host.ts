@@ -58,7 +58,7 @@ export function createHost(clock: Clock, shortages: Shortages, options: OutletOp
         for (let at = path; at.length > first.length; at = paths().dirname(at)) await syncName(at);
         await syncName(first);
       }),
-    appendFile: (path, content) => inGoWords("open", path, () => fs().promises.appendFile(path, content)),
+    appendFile: (path, content) => inGoWords("open", path, () => fs().promises.appendFile(path, content, { mode: 0o600 })),
 
     stdout: (written) => write(1, written),
     stderr: (written) => write(2, written),

@@ -15,7 +15,7 @@ type Permission =
   | { readonly name: "env"; readonly variable?: string }
   | { readonly name: "net"; readonly host?: string }
   | { readonly name: "sys"; readonly kind: string }
-  | { readonly name: "run" };
+  | { readonly name: "run" | "ffi" };
 
 /** The part of Deno's own API that is used here. No installed package declares it. */
 type Permissions = Record<"querySync" | "requestSync", (permission: Permission) => { readonly state: string }>;

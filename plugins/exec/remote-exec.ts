@@ -55,7 +55,7 @@ const jobsMax = 64;
 const heartbeatMin: Millis = 100;
 const couldNotRun = 255;
 /** Only the owner may read the script, because it may hold secrets. */
-const scriptMode = 0o750;
+const scriptMode = 0o700;
 
 interface Job {
   readonly command: string;
