@@ -76,7 +76,7 @@ class Federation {
    */
   async serve(name: string): Promise<RpcServer> {
     const { address } = member(name);
-    const handlers = new Map([...this.served.handlers, ["Test.Echo", async (args: Fields) => args.map] as const]);
+    const handlers = new Map([...this.served.handlers, ["Internal.Echo", async (args: Fields) => args.map] as const]);
     const server = await startServer({ ...this.served, handlers }, address);
     this.hear("join", member(name));
     return server;
@@ -191,7 +191,7 @@ describe("another datacenter", () => {
       Z: 2n ** 63n,
     });
     const args = new Fields(decode(request));
-    const answer = await federation.served.world.settle(federation.datacenters.forward("dc2", "Test.Echo", args));
+    const answer = await federation.served.world.settle(federation.datacenters.forward("dc2", "Internal.Echo", args));
     assert.deepEqual(encode(answer), request);
   });
 
