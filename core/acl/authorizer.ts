@@ -1,4 +1,5 @@
 /** The ACL authorizer (Consul's `acl.Authorizer`): permissions, and the decisions about them. */
+import { foldedName } from "../types/names.ts";
 
 /** The resources whose rules have no names. */
 export const plainResources = ["acl", "keyring", "mesh", "operator", "peering"] as const;
@@ -20,16 +21,28 @@ export function hasNames(resource: Resource): boolean {
   return !(plainResources as readonly Resource[]).includes(resource);
 }
 
+const caseless: ReadonlySet<Resource> = new Set(["agent", "intention", "node", "query", "service", "session"]);
+
+/** Returns a name as rules compare it. Case matters only for keys and events, as in the catalog. */
+export function comparedName(resource: Resource, name: string): string {
+  return caseless.has(resource) ? foldedName(name) : name;
+}
+
 /** Only keys have "list", and "write-prefix": to write every key that begins with the name. */
 export type Action = "read" | "list" | "write" | "write-prefix";
 
 export interface Permission {
   readonly resource: Resource;
   readonly action: Action;
-  /** Case matters. Absent for the resources without names. */
+  /** Absent for the resources without names. Case matters only for keys and events. */
   readonly name?: string;
   /** The caller did not give the name. A denial shows it only to a caller who may read it. */
   readonly isStored?: true;
+  /**
+   * The name goes into a service's certificate, so a rule must also have it in this spelling.
+   * Proxies compare it exactly, and "WEB" would get around an intention that denies "web".
+   */
+  readonly isIdentity?: true;
 }
 
 export interface Rule {
@@ -59,7 +72,7 @@ export interface Authorizer {
   allowsAll(resource: Resource, action: "read" | "list", prefix?: string): boolean;
   /** True if a rule whose name begins with `prefix` allows the action. */
   hasRuleBelow(resource: Resource, action: Action, prefix: string): boolean;
-  /** Decides as `allows` does, and names the reason. */
+  /** Decides as `allows` does, apart from `isIdentity`, and names the reason. */
   decide(permission: Permission): Decision;
 }
 

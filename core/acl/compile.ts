@@ -5,6 +5,7 @@ import { rowsBetweenPauses, type Steps, sorted, visitAll } from "../types/steps.
 import {
   type Authorizer,
   type Action,
+  comparedName,
   type Decision,
   hasNames,
   type Permission,
@@ -20,22 +21,30 @@ export function* accessOf(
   rules: readonly Rule[],
   defaultPolicy: "allow" | "deny",
 ): Steps<Authorizer> {
-  const merged = yield* mergeRules(rules);
+  const compared: Rule[] = [];
+  const spelled = new Map<string, Rule>();
+  yield* visitAll(rules, (rule) => {
+    const name = comparedName(rule.resource, rule.name);
+    compared.push(name === rule.name ? rule : { ...rule, name });
+    if (rule.resource === "service" && rule.level === "write") spelled.set(`${rule.isPrefix} ${rule.name}`, rule);
+  });
+  const merged = yield* mergeRules(compared);
+  const identities = yield* sorted([...spelled.values()], compareRules);
   const hash = crypto.sha256().update(utf8(defaultPolicy));
-  for (let at = 0; at < merged.length; at += rowsBetweenPauses) {
-    hash.update(utf8(JSON.stringify(merged.slice(at, at + rowsBetweenPauses).map((rule) => [subjectOf(rule), rule.level]))));
-    yield;
-  }
+  for (const list of [merged, identities])
+    for (let at = 0; at < list.length; at += rowsBetweenPauses) {
+      const part = list.slice(at, at + rowsBetweenPauses);
+      hash.update(utf8(JSON.stringify(part.map(({ resource, isPrefix, name, level }) => [resource, isPrefix, name, level]))));
+      yield;
+    }
   const indexes = {} as Indexes;
-  const bans: Partial<Indexes> = {};
   for (const resource of resources) {
     const own =
       resource === "intention" ? yield* withImpliedIntentions(merged) : merged.filter((rule) => rule.resource === resource);
     indexes[resource] = yield* RuleIndex.of(own);
-    if (resource === "service" || resource === "node") bans[resource] = yield* foldedBans(own);
     yield;
   }
-  return new MergedAuthorizer(toHex(hash.digest()), indexes, bans, defaultPolicy === "allow");
+  return new MergedAuthorizer(toHex(hash.digest()), indexes, yield* RuleIndex.of(identities), defaultPolicy === "allow");
 }
 
 const precedence = { read: 0, list: 1, write: 2, deny: 3 } as const;
@@ -53,7 +62,7 @@ export function* mergeRules(rules: readonly Rule[]): Steps<Rule[]> {
 
 /** Rules with the same subject compete with each other. */
 export function subjectOf({ resource, isPrefix, name }: Rule): string {
-  return `${resource}${isPrefix ? "*" : "="}${name}`;
+  return `${resource}${isPrefix ? "*" : "="}${comparedName(resource, name)}`;
 }
 
 function compareRules(left: Rule, right: Rule): number {
@@ -74,33 +83,20 @@ export function* withImpliedIntentions(merged: readonly Rule[]): Steps<Rule[]> {
   return yield* sorted([...intentions.values()], compareRules);
 }
 
-/** A rule under its name in lower case. */
-interface FoldedRule extends Rule {
-  readonly stated: Rule;
-}
-
-/** The rules that forbid writing. The index holds {@link FoldedRule}s. */
-function* foldedBans(rules: readonly Rule[]): Steps<RuleIndex> {
-  const bans: FoldedRule[] = [];
-  yield* visitAll(rules, (stated) => {
-    if (!permits(stated, "write")) bans.push({ ...stated, name: stated.name.toLowerCase(), stated });
-  });
-  return yield* RuleIndex.of(yield* mergeRules(bans));
-}
-
 type Indexes = Record<Resource, RuleIndex>;
 
 class MergedAuthorizer implements Authorizer {
   readonly id: string;
   readonly #indexes: Indexes;
-  readonly #bans: Partial<Indexes>;
+  /** The rules that allow writing services, as they are spelled. */
+  readonly #identities: RuleIndex;
   readonly #allowsByDefault: boolean;
 
-  constructor(id: string, indexes: Indexes, bans: Partial<Indexes>, allowsByDefault: boolean) {
+  constructor(id: string, indexes: Indexes, identities: RuleIndex, allowsByDefault: boolean) {
     this.id = id;
     this.#allowsByDefault = allowsByDefault;
     this.#indexes = indexes;
-    this.#bans = bans;
+    this.#identities = identities;
   }
 
   allows(resource: Resource, action: Action, name = ""): boolean {
@@ -109,16 +105,17 @@ class MergedAuthorizer implements Authorizer {
 
   allowsAll(resource: Resource, action: "read" | "list", prefix = ""): boolean {
     if (!hasNames(resource)) return this.allows(resource, action);
-    return this.#follows(this.#indexes[resource].ruleForAll(prefix, action), resource, action);
+    return this.#follows(this.#indexes[resource].ruleForAll(comparedName(resource, prefix), action), resource, action);
   }
 
   hasRuleBelow(resource: Resource, action: Action, prefix: string): boolean {
-    return this.#indexes[resource].permittingBelow(prefix, action) !== undefined;
+    return this.#indexes[resource].permittingBelow(comparedName(resource, prefix), action) !== undefined;
   }
 
-  decide({ resource, action, name = "" }: Permission): Decision {
+  decide({ resource, action, name = "", isIdentity }: Permission): Decision {
     const rule = this.#ruleFor(resource, action, name);
-    return { isAllowed: this.#follows(rule, resource, action), rule };
+    const isRespelled = isIdentity === true && rule !== undefined && this.#identities.ruleFor(name) === undefined;
+    return { isAllowed: !isRespelled && this.#follows(rule, resource, action), rule };
   }
 
   #ruleFor(resource: Resource, action: Action, name: string): Rule | undefined {
@@ -128,18 +125,7 @@ class MergedAuthorizer implements Authorizer {
       return action === "read" ? index.ruleForAny(action) : index.ruleForAll("", action);
     // Consul split these two rules off that for "operator", which still decides without them.
     if (resource === "mesh" || resource === "peering") return index.ruleFor("") ?? this.#indexes.operator.ruleFor("");
-    const rule = index.ruleFor(hasNames(resource) ? name : "");
-    return action === "write" && this.#follows(rule, resource, action) ? (this.#narrowerBan(resource, name, rule) ?? rule) : rule;
-  }
-
-  /**
-   * The catalog and DNS ignore case, so a service "DB" gets the traffic of "db". A rule that
-   * protects a name from a wider grant therefore protects all its spellings.
-   */
-  #narrowerBan(resource: Resource, name: string, grant: Rule | undefined): Rule | undefined {
-    if (grant?.isPrefix === false) return undefined;
-    const ban = (this.#bans[resource]?.ruleFor(name.toLowerCase()) as FoldedRule | undefined)?.stated;
-    return ban?.isPrefix && grant !== undefined && ban.name.length <= grant.name.length ? undefined : ban;
+    return index.ruleFor(hasNames(resource) ? comparedName(resource, name) : "");
   }
 
   #follows(rule: Rule | undefined, resource: Resource, action: Action): boolean {

@@ -5,6 +5,7 @@
 import type { Permission } from "./authorizer.ts";
 import type { ServiceFields } from "../catalog/model/records.ts";
 import { connectName } from "../catalog/tables/tables.ts";
+import { sameName } from "../types/names.ts";
 
 const operatorWrite: Permission = { resource: "operator", action: "write" };
 const keyringRead: Permission = { resource: "keyring", action: "read" };
@@ -24,10 +25,12 @@ export const permissionsTo = {
 /**
  * The permissions to register a service, with an agent or in the catalog.
  *
- * A proxy gets its destination's traffic, so it needs that permission, too (CVE-2021-38698).
+ * A proxy gets its destination's traffic, so it needs that permission, too (CVE-2021-38698). The
+ * leader writes the instance with the ID "consul", and would take over the checks of another.
  */
-export function permissionsForService(fields: Pick<ServiceFields, "kind" | "service" | "proxy">): readonly Permission[] {
-  const own: Permission = { resource: "service", action: "write", name: fields.service };
-  if (fields.kind !== "connect-proxy") return [own];
-  return [own, { ...own, name: connectName({ ...fields, connectNative: false }) ?? "" }];
+export function permissionsForService(fields: Pick<ServiceFields, "kind" | "id" | "service" | "proxy">): readonly Permission[] {
+  const names = [fields.service];
+  if (fields.kind === "connect-proxy") names.push(connectName({ ...fields, connectNative: false }) ?? "");
+  if (sameName(fields.id, "consul")) names.push("consul");
+  return names.map((name) => ({ resource: "service", action: "write", name }));
 }

@@ -42,6 +42,7 @@ export { idFault, idLookupFault } from "../catalog/model/uuid.ts";
 export type { Effect } from "../catalog/model/changes.ts";
 export { connectName } from "../catalog/tables/tables.ts";
 export { foldedKey } from "../catalog/tables/table.ts";
+export { foldedName } from "../types/names.ts";
 export { topics, type Unwatch } from "../catalog/tables/watch.ts";
 
 // Subscriptions to the instances of a service, for a plugin that serves them in its own protocol.
@@ -78,7 +79,7 @@ export { checkPermission, confirmingRemoval, nodePermission, servicePermission }
 export { tokenForRemote } from "../api/remote-datacenter.ts";
 
 // ACLs: rules and how they are compiled.
-export { type Action, hasNames, resources, type Rule } from "../acl/authorizer.ts";
+export { type Action, comparedName, hasNames, resources, type Rule } from "../acl/authorizer.ts";
 export { mergeRules, subjectOf, withImpliedIntentions } from "../acl/compile.ts";
 export { countsIn, rulesOf, type Source, sourcesOf } from "../acl/grants.ts";
 export { permits } from "../acl/rule-index.ts";

@@ -10,6 +10,7 @@ import { failedWith } from "../types/errors.ts";
 import type { AgentApi } from "./agent.ts";
 import { type Permit, unknownId } from "./local.ts";
 import { permissionsForService } from "../acl/operations.ts";
+import { sameName } from "../types/names.ts";
 
 type Holder = Pick<AgentApi, "local" | "config">;
 type Action = "read" | "write";
@@ -68,15 +69,22 @@ function onService(action: Action, { name, givenId }: { readonly name: string; r
 export function permissionsToRegisterService(holder: Holder, definition: ServiceDefinition): readonly Permission[] {
   const id = definition.id || definition.name;
   return [
-    ...permissionsForService({ ...definition, service: definition.name }),
+    ...permissionsForService({ ...definition, id, service: definition.name }),
     ...(holder.local.services.has(id) ? [servicePermission(holder, "write", id)] : []),
     ...checkIdsOf(definition).flatMap((checkId) => toTakeCheckId(holder, checkId)),
+    ...definition.checks.flatMap((check) => toAlias(holder, check)),
   ];
 }
 
 /** An unknown service may be registered later, so its check needs the node's permission. */
-export function permissionsToRegisterCheck(holder: Holder, { id, name, serviceId }: CheckDefinition): readonly Permission[] {
-  return [toWriteOwner(holder, serviceId), ...toTakeCheckId(holder, id || name)];
+export function permissionsToRegisterCheck(holder: Holder, check: CheckDefinition): readonly Permission[] {
+  return [toWriteOwner(holder, check.serviceId), ...toTakeCheckId(holder, check.id || check.name), ...toAlias(holder, check)];
+}
+
+/** An alias quotes the checks of its target. The servers test the token only for another node. */
+function toAlias(holder: Holder, { aliasNode, aliasService }: CheckDefinition): readonly Permission[] {
+  const isLocal = aliasNode === "" || sameName(aliasNode, holder.config.nodeName);
+  return isLocal && holder.local.services.has(aliasService) ? [servicePermission(holder, "read", aliasService)] : [];
 }
 
 function toWriteOwner(holder: Holder, serviceId: string): Permission {

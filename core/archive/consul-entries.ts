@@ -26,6 +26,7 @@ import {
   type Translation,
   withoutNulls,
 } from "./consul-records.ts";
+import { NameMap } from "../types/names.ts";
 
 /** The kinds that Proconsul keeps, and Consul 1.8 does not know. */
 const laterKinds: ReadonlySet<string> = new Set(["mesh", "jwt-provider"]);
@@ -77,7 +78,7 @@ export function* entryRecords(
   // Without this, Consul would look for records of 1.8 until its leader has seen that there are
   // none.
   yield [recordType.systemMetadata, { Key: "intention-format", Value: "config-entry" }];
-  const byDestination = new Map<string, IntentionRecord[]>();
+  const byDestination = new NameMap<IntentionRecord[]>();
   for (const row of intentions)
     if (byDestination.get(row.destination.name)?.push(row) === undefined) byDestination.set(row.destination.name, [row]);
   for (const rows of byDestination.values()) {

@@ -116,8 +116,8 @@ function rowEncoders(): Readonly<Record<string, (row: never) => ConsulRecord>> {
 }
 
 /**
- * Beyond ASCII, Go and JavaScript differ in the names that are equal but for case, and Consul
- * crashes on a check whose service it cannot find. So a reference is written as its row spells it.
+ * Beyond ASCII, versions of Unicode differ in the names that are equal but for case, and Consul
+ * crashes on a check whose service it cannot find. So a reference is spelled as its row is.
  */
 class CanonicalNames {
   readonly #names = new Map<string, string>();

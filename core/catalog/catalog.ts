@@ -63,7 +63,6 @@ import { topics, Watches } from "./tables/watch.ts";
 import type { ResultFilter } from "./model/result-filter.ts";
 import { applyConnect } from "./connect-commands.ts";
 import type { Rows } from "./model/rows.ts";
-import { findEntry } from "./apply/config-entries.ts";
 import { findIntention } from "./apply/intentions.ts";
 import { idKey } from "./model/uuid.ts";
 
@@ -473,7 +472,6 @@ function rowsOf(tables: () => Tables): Rows {
     service: (node, id) => tables().services.get(foldedKey(node, id)),
     check: (node, id) => tables().checks.get(foldedKey(node, id)),
     preparedQuery: (id) => tables().preparedQueries.get(idKey(id)),
-    configEntry: (kind, name) => findEntry(tables(), kind, name),
     intention: (id) => findIntention(tables(), id),
   };
 }

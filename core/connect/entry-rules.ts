@@ -22,6 +22,7 @@ import {
 import { decodeEntry, isStored } from "./entry-decode.ts";
 import { entryShapes } from "./entry-schema.ts";
 import type { Shape } from "./entry-shapes.ts";
+import { foldedName } from "../types/names.ts";
 
 type Faults = Generator<string, void, undefined>;
 
@@ -350,9 +351,9 @@ function* ingressFaults({ Listeners = [], TLS }: ConfigEntry<"ingress-gateway">)
   }
   const mentions = new Map<string, number>();
   for (const { Name } of Listeners.flatMap(({ Services = [] }) => Services)) {
-    const count = 1 + (mentions.get(Name.toLowerCase()) ?? 0);
+    const count = 1 + (mentions.get(foldedName(Name)) ?? 0);
     if (count > mentionsMax) yield `Service ${goQuote(Name)} may be on at most ${mentionsMax} listeners of one gateway`;
-    mentions.set(Name.toLowerCase(), count);
+    mentions.set(foldedName(Name), count);
   }
 }
 

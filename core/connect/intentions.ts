@@ -6,8 +6,9 @@ import type { EpochMillis } from "../types/ids.ts";
 import type { Json, StringMap } from "../types/json.ts";
 import { sameData } from "../types/same.ts";
 import type { JwtDemand, Permission, Remote } from "./config-entries.ts";
+import { sameName } from "../types/names.ts";
 
-/** Each part may be "*". Case matters, as it does in the rules of ACLs. */
+/** Each part may be "*". */
 export interface IntentionEnd {
   readonly namespace: string;
   readonly name: string;
@@ -52,12 +53,14 @@ export function parseEnd(text: string): IntentionEnd | undefined {
   return second === undefined ? endOf(first) : endOf(second, first);
 }
 
-export function sameEnd(left: IntentionEnd, right: IntentionEnd): boolean {
-  return left.name === right.name && left.namespace === right.namespace && sameData(left.remote, right.remote);
+/** Case matters only for a source, which proxies compare with the name in a certificate. */
+export function sameEnd(side: Side, left: IntentionEnd, right: IntentionEnd): boolean {
+  const hasName = side === "source" ? left.name === right.name : sameName(left.name, right.name);
+  return hasName && left.namespace === right.namespace && sameData(left.remote, right.remote);
 }
 
 export function sameEnds(left: Ends, right: Ends): boolean {
-  return sameEnd(left.source, right.source) && sameEnd(left.destination, right.destination);
+  return sameEnd("source", left.source, right.source) && sameEnd("destination", left.destination, right.destination);
 }
 
 /** The ends that an intention may have if it applies to `end`, the most exact one first. */
@@ -65,24 +68,13 @@ export function endsCovering(end: IntentionEnd): readonly IntentionEnd[] {
   return [end, endOf("*", end.namespace), endOf("*", "*")].slice(2 - exactParts(end));
 }
 
-/**
- * Consul ignores the case of a destination. Here only a denial does, because the permission to
- * write `DB` must not open `db`. Returns the plain denial that `row` is for another spelling.
- */
-export function denialFor<Row extends Intention>(destination: IntentionEnd, row: Row): Row | undefined {
-  const { namespace, name } = row.destination;
-  const isRespelled =
-    namespace === destination.namespace && name !== destination.name && name.toLowerCase() === destination.name.toLowerCase();
-  return isRespelled && connectionAction(row) === "deny" ? { ...row, action: "deny", permissions: [] } : undefined;
-}
-
 /** `matched` are the intentions that apply to one of the ends, in order of precedence. */
 export function decidingFor(ends: Ends, matched: readonly Intention[]): Intention | undefined {
   const [sources, destinations] = [endsCovering(ends.source), endsCovering(ends.destination)];
   return matched.find(
     (row) =>
-      sources.some((end) => sameEnd(end, row.source)) &&
-      (destinations.some((end) => sameEnd(end, row.destination)) || denialFor(ends.destination, row)),
+      sources.some((end) => sameEnd("source", end, row.source)) &&
+      destinations.some((end) => sameEnd("destination", end, row.destination)),
   );
 }
 

@@ -1,6 +1,7 @@
 /** Explains the decisions about one token, and finds the rules that it lacks. */
 import {
   anonymous,
+  comparedName,
   countsIn,
   hasNames,
   hclQuote,
@@ -140,8 +141,7 @@ export class AclExplainer {
   }
 
   #sourcesOf(written: Rule): readonly Source[] {
-    const isSame = (rule: Rule): boolean =>
-      rule.name === written.name && rule.level === written.level && subjectOf(rule) === subjectOf(written);
+    const isSame = (rule: Rule): boolean => rule.level === written.level && subjectOf(rule) === subjectOf(written);
     return this.#counting.filter(({ rules }) => rules?.some(isSame));
   }
 
@@ -172,7 +172,8 @@ function isAboutTree({ resource, action, name }: Permission): boolean {
 }
 
 function covers(rule: Rule, { resource, name }: Pick<Rule, "resource" | "name">): boolean {
-  return rule.resource === resource && (rule.isPrefix ? name.startsWith(rule.name) : name === rule.name);
+  const [asked, ruled] = [comparedName(resource, name), comparedName(resource, rule.name)];
+  return rule.resource === resource && (rule.isPrefix ? asked.startsWith(ruled) : asked === ruled);
 }
 
 function sourceText({ kind, name, role }: Source): string {
@@ -188,7 +189,6 @@ function ruleReason(permission: Permission, rule: Rule): string {
   const effect = rule.level === "deny" ? "denies" : `gives ${permits(rule, permission.action) ? "" : "only "}"${rule.level}"`;
   if (permission.name === undefined) return `The rule for "${rule.resource}" ${effect}.`;
   if (isAboutTree(permission)) return `A rule that applies to some or all of these names ${effect}.`;
-  if (!permission.name.startsWith(rule.name)) return `The catalog ignores case, and the rule for another spelling ${effect}.`;
   return `The rule ${rule.isPrefix ? "with the longest matching prefix" : "for exactly this name"} ${effect}.`;
 }
 

@@ -85,7 +85,7 @@ export class LeafCertificates {
     let known: Leaf | undefined;
     while (where.cancel?.aborted !== true) {
       const caller = await acl.resolve(where.token, where.cancel);
-      acl.demand(caller, { resource: "service", action: "write", name: service });
+      acl.demand(caller, { resource: "service", action: "write", name: service, isIdentity: true });
       const { meta, answer: roots } = await cache.read<"caRoots">({ kind: "caRoots" }, asked);
       const holder = this.#holder({ trustDomain: roots.trustDomain, datacenter, service }, token);
       known ??= holder.leaf;

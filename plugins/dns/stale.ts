@@ -7,6 +7,7 @@ import { sameData } from "../../core/types/same.ts";
 import type { DnsQuery } from "./message.ts";
 import { type DnsRecord, rcodes } from "./records.ts";
 import type { Sections } from "./writer.ts";
+import { foldedName } from "../../core/types/names.ts";
 
 /**
  * In seconds. RFC 8767 demands more than 0, and suggests 30. This is less, because gossip goes on
@@ -63,7 +64,7 @@ export class LocalHealth {
     const { cluster, local, config } = this.#agent;
     const failedNodes = cluster
       .members("lan")
-      .flatMap(({ name, status }) => (status === "failed" || status === "left" ? [name.toLowerCase()] : []));
+      .flatMap(({ name, status }) => (status === "failed" || status === "left" ? [foldedName(name)] : []));
     const isFailing = (status: string): boolean => status === "critical" || (config.dns.onlyPassing && status !== "passing");
     const failing = new Set(
       [...local.checks.values()].flatMap(({ check }) => (isFailing(check.status) ? [check.serviceId] : [])),
@@ -73,7 +74,7 @@ export class LocalHealth {
     this.#known = { failedNodes, healthyHere };
     const [failed, healthy] = [new Set(failedNodes), new Set(healthyHere)];
     this.#isUp = ({ node, service }) =>
-      node.node === config.nodeName ? healthy.has(service.id) : !failed.has(node.node.toLowerCase());
+      node.node === config.nodeName ? healthy.has(service.id) : !failed.has(foldedName(node.node));
     return this.#isUp;
   }
 }

@@ -1,5 +1,5 @@
 /** Turns the origin's changes into the operations that give this server's catalog the same rows. */
-import { type Catalog, foldedKey } from "../../core/agent/extension.ts";
+import { type Catalog, foldedKey, foldedName } from "../../core/agent/extension.ts";
 import {
   type Change,
   emptyBytes,
@@ -153,7 +153,7 @@ function isHeld(op: TxnOp, held: TxnOp): boolean {
 
 /** The operation that sets a record of the origin. Undefined if the record is not selected. */
 function settingOf(kind: string, wire: Wire, { kvPrefixes, services }: FollowSettings, held?: Catalog): TxnOp | undefined {
-  const isSelected = (service: string) => services.includes("*") || services.includes(service.toLowerCase());
+  const isSelected = (service: string) => services.includes("*") || services.includes(foldedName(service));
   if (kind === "key") return kvPrefixes.some((prefix) => wire.Key.startsWith(prefix)) ? keyOf(wire) : undefined;
   if (kind === "node") return nodeOf(wire);
   if (kind === "service" && isSelected(wire.Service))

@@ -1,4 +1,5 @@
 /** The block `follow` of the configuration. */
+import { foldedName } from "../../core/agent/extension.ts";
 import { AgentError, isObject, isSecureUrl, type Json } from "../../core/plugin/mod.ts";
 
 export interface FollowSettings {
@@ -24,7 +25,7 @@ export function parseSettings(section: unknown): FollowSettings | undefined {
   if (typeof token !== "string" || !/^[!-~]*$/.test(token)) throw invalid("token must be ASCII text without spaces");
   const prefixes = textsOf(kv_prefixes, "kv_prefixes");
   if (prefixes.some((prefix) => prefix.startsWith("/"))) throw invalid("kv_prefixes must not begin with a slash");
-  const names = textsOf(services, "services").map((name) => name.toLowerCase());
+  const names = textsOf(services, "services").map(foldedName);
   if (names.some((name) => name === "" || (name !== "*" && name.includes("*"))))
     throw invalid('services takes whole names, or "*" for all');
   if (prefixes.length + names.length === 0)

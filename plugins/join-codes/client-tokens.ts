@@ -3,6 +3,7 @@ import {
   type AclCommand,
   type AgentIdentity,
   agentTokenAccessor,
+  foldedName,
   type JoinCodeUse,
   newAgentToken,
   type ServerContext,
@@ -31,10 +32,10 @@ export class ClientTokens {
   /** Returns false if another node has the name. The catalog must be fresh. */
   async issue(use: JoinCodeUse): Promise<boolean> {
     const { catalog, config, members } = this.#options;
-    const name = use.node.toLowerCase();
+    const name = foldedName(use.node);
     const isTaken =
       catalog.evaluate<"nodeInfo">({ kind: "nodeInfo", node: name }).answer !== undefined ||
-      members.members("lan").some((member) => member.name.toLowerCase() === name) ||
+      members.members("lan").some((member) => foldedName(member.name) === name) ||
       this.#find("server", name) !== undefined;
     if (isTaken) return false;
     if (this.#find("client", name) === undefined) {

@@ -1,6 +1,7 @@
 /** The same rules, whole and damaged, go to our parser and to the real Consul. */
 import { after, before } from "node:test";
 import { questionOf } from "../../plugins/acl/questions.ts";
+import { comparedName, type Permission } from "../../core/acl/authorizer.ts";
 import { parseRules } from "../../core/acl/rules.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { finish } from "../../core/types/steps.ts";
@@ -45,6 +46,11 @@ const oddTexts = [
   '{"key":{},"node":[]}',
 ];
 
+/** Consul's rules heed the case of all names (docs/reference/differences.md). */
+function folded(permission: Permission): Permission {
+  return permission.name === undefined ? permission : { ...permission, name: comparedName(permission.resource, permission.name) };
+}
+
 function faultOf(text: string): string | undefined {
   try {
     finish(parseRules(text));
@@ -86,16 +92,11 @@ for (const defaultPolicy of ["deny", "allow"] as const) {
       const { authorizer } = callerWith(grantsWith(texts), defaultPolicy);
       for (let at = 0; at < permissions.length; at += 64) {
         const asked = permissions.slice(at, at + 64);
-        const theirs = JSON.parse((await send("POST", "/v1/internal/acl/authorize", asked.map(questionOf), SecretID)).body);
+        const theirs = JSON.parse(
+          (await send("POST", "/v1/internal/acl/authorize", asked.map(folded).map(questionOf), SecretID)).body,
+        );
         assert.deepEqual(
-          asked.filter((permission, row) => {
-            const { resource, action, name = "" } = permission;
-            const { isAllowed, rule } = authorizer.decide(permission);
-            // Consul lets another spelling of a protected name pass
-            // (docs/reference/differences.md).
-            const isRespelled = action === "write" && /node|service/.test(resource) && !name.startsWith(rule?.name ?? "");
-            return isAllowed !== (theirs[row].Allow && !isRespelled);
-          }),
+          asked.filter((permission, row) => authorizer.decide(permission).isAllowed !== theirs[row].Allow),
           [],
         );
       }

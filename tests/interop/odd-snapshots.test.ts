@@ -24,8 +24,8 @@ const writes: readonly (readonly [path: string, body: object | string])[] = [
   ["connect/ca/configuration", { Provider: "consul", Config: { LeafCertTTL: "72h", RotationPeriod: "2160h", a: null } }],
   ["catalog/register", onNode({ Service: { Service: "p", Kind: "connect-proxy", Port: 1, Proxy: transparent } })],
   ["catalog/register", '{"Node":"odd","Address":"10.0.0.1","Service":{"Service":"high","Port":9223372036854775807}}'],
-  // In Go, the lower case of the last letter is another.
-  ["catalog/register", onNode({ Node: "greek", Service: { Service: "ΑΣ" }, Check: { Name: "c", ServiceID: "ας" } })],
+  // JavaScript has another lower case for the last letter than Go.
+  ["catalog/register", onNode({ Node: "greek", Service: { Service: "ΑΣ" }, Check: { Name: "c", ServiceID: "ασ" } })],
   ["operator/autopilot/configuration", '{"LastContactThreshold":1e30}'],
 ];
 const exact = ["config/proxy-defaults/global", "acl/auth-method/m", "connect/ca/configuration", "catalog/node/odd"];

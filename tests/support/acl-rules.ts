@@ -17,7 +17,9 @@ export const permissions: readonly Permission[] = [
 ];
 
 const block = (resource: fc.Arbitrary<string>, fields: fc.Arbitrary<Record<string, string>>) =>
-  fc.tuple(resource, fc.constantFrom("", "_prefix"), fc.constantFrom(...names), fields).map(([word, suffix, name, body]) => {
+  fc.tuple(resource, fc.constantFrom("", "_prefix"), fc.constantFrom(...names), fields).map(([word, suffix, given, body]) => {
+    // Consul would take the other kinds of names for two.
+    const name = word === "key" || word === "event" ? given : given.toLowerCase();
     const assigned = Object.entries(body).map(([field, value]) => `${field} = "${value}"`);
     return {
       hcl: `${word}${suffix} "${name}" { ${assigned.join(" ")} }`,

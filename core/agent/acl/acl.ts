@@ -24,7 +24,7 @@ export function roleAcl(resolver: Resolver, denials: Denials): AclApi {
     denied: (accessor) => denials.of(accessor),
     demand({ authorizer, accessor }, permission) {
       const { resource, action, name, isStored } = permission;
-      if (authorizer.allows(resource, action, name)) return;
+      if (authorizer.decide(permission).isAllowed) return;
       if (isStored && !authorizer.allows(resource, "read", name)) throw denial(accessor, { resource, action });
       denials.note(accessor, permission);
       throw denial(accessor, permission);

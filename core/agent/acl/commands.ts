@@ -1,6 +1,6 @@
 /**
- * The permissions that commands need. The catalog ignores the case of names and rules do not, and a
- * command replaces rows by their IDs. So the names of those rows count beside the given ones.
+ * The permissions that commands need. A command replaces rows by their IDs, so the names of those
+ * rows count beside the given ones.
  */
 import type { Authorizer, Permission } from "../../acl/authorizer.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
@@ -16,6 +16,7 @@ import { foldedKey } from "../../catalog/tables/table.ts";
 import { type EntryKind, servicesNamedBy } from "../../connect/config-entries.ts";
 import { AgentError, unreachable } from "../../types/errors.ts";
 import { permissionsForService } from "../../acl/operations.ts";
+import { sameName } from "../../types/names.ts";
 
 type CatalogReader = Pick<Catalog, "evaluate">;
 
@@ -41,11 +42,11 @@ export function needsOfCommand(
     case "deregister":
       return needsOfDeregister(command, rows, authorizer);
     case "sessionCreate":
-      return onNode("session", command.session.node, rows);
+      return [toWrite("session", command.session.node)];
     case "sessionDestroy":
       return needsOfSession(command.id, catalog) ?? { kind: "done" };
     case "coordinates":
-      return command.updates.flatMap(({ node }) => onNode("node", node, rows));
+      return command.updates.map(({ node }) => toWrite("node", node));
     case "barrier":
       if (command.office !== undefined) throw onlyForServers(command.kind);
       return [];
@@ -82,11 +83,11 @@ function needsOfConnect(command: ConnectCommand, rows: Rows): readonly Permissio
     case "configEntryPut": {
       if (command.isCopy) throw onlyForServers("copying a config entry");
       const named = servicesNamedBy(command.entry).map((name): Permission => ({ resource: "service", action: "read", name }));
-      return [...onConfigEntry(command.entry.Kind, command.entry.Name, rows), ...named];
+      return [...onConfigEntry(command.entry.Kind, command.entry.Name), ...named];
     }
     case "configEntryDelete":
       if (command.isCopy) throw onlyForServers("copying a config entry");
-      return onConfigEntry(command.entryKind, command.name, rows);
+      return onConfigEntry(command.entryKind, command.name);
     case "intentionPut": {
       const { intention, mode } = command;
       if (mode === "copy") throw onlyForServers("copying an intention");
@@ -112,10 +113,10 @@ function onPreparedQuery(id: string, rows: Rows): readonly Permission[] | undefi
   return query && (isNamed(query) ? stored("query", query.name) : []);
 }
 
-function onConfigEntry(kind: EntryKind, name: string, rows: Rows): readonly Permission[] {
+function onConfigEntry(kind: EntryKind, name: string): readonly Permission[] {
   if (kind === "service-intentions") return [toWrite("intention", name)];
   if (!kind.startsWith("service-")) return [{ resource: "mesh", action: "write" }];
-  return [toWrite("service", name), ...stored("service", rows.configEntry(kind, name)?.entry.Name)];
+  return [toWrite("service", name)];
 }
 
 function onIntention(id: string, rows: Rows): readonly Permission[] | undefined {
@@ -152,7 +153,7 @@ export function needsOfOps(ops: readonly TxnOp[], rows: Rows): readonly (readonl
         return needsOfService(op.node, op.service, rows);
       case "check": {
         const deleted = isPut ? undefined : rows.check(op.node, op.check.checkId || op.check.name);
-        return needsOfCheck(op.node, deleted ?? op.check, rows, written) ?? onNode("node", op.node, rows);
+        return needsOfCheck(op.node, deleted ?? op.check, rows, written) ?? [toWrite("node", op.node)];
       }
       default:
         return unreachable(op);
@@ -181,7 +182,7 @@ export function ownsNames({ node, service, checks }: RegisterCommand, authorizer
  * command is applied, and a caller without that permission must not change it back.
  */
 export function sparingNode(command: RegisterCommand, rows: Rows, authorizer: Authorizer): RegisterCommand {
-  if (command.skipNodeUpdate || mayWrite(authorizer, onNode("node", command.node, rows))) return command;
+  if (command.skipNodeUpdate || authorizer.allows("node", "write", command.node)) return command;
   const known = rows.node(command.node);
   return known && sameNode(known, nodeOf(command)) ? { ...command, skipNodeUpdate: true } : command;
 }
@@ -191,11 +192,10 @@ function needsOfRegister(command: RegisterCommand, rows: Rows, authorizer: Autho
   const { node, service } = command;
   const keepsNode = command.skipNodeUpdate && rows.node(node) !== undefined;
   const needs = [...(service ? needsOfService(node, service, rows) : []), ...(keepsNode ? [] : needsOfNode(command, rows))];
-  if (command.checks.length === 0)
-    return needs.length > 0 || mayWrite(authorizer, onNode("node", node, rows)) ? needs : { kind: "done" };
+  if (command.checks.length === 0) return needs.length > 0 || authorizer.allows("node", "write", node) ? needs : { kind: "done" };
   const written = new Set(service && [instanceKey(node, service)]);
   for (const check of command.checks) {
-    const ofNode = service === undefined && reportsFailure(node, check, rows) ? onNode("node", node, rows) : undefined;
+    const ofNode = service === undefined && reportsFailure(node, check, rows) ? [toWrite("node", node)] : undefined;
     const more = ofNode && mayWrite(authorizer, ofNode) ? ofNode : needsOfCheck(node, check, rows, written);
     if (more === undefined)
       return { kind: "rejected", message: `Unknown service '${check.serviceId}' for check '${check.checkId}'` };
@@ -222,7 +222,7 @@ function needsOfDeregister(
   authorizer: Authorizer,
 ): readonly Permission[] | CommandResult {
   const { node, serviceId, checkId } = command;
-  const ofNode = onNode("node", node, rows);
+  const ofNode = [toWrite("node", node)];
   if (mayWrite(authorizer, ofNode)) return ofNode;
   if (serviceId) {
     const service = rows.service(node, serviceId);
@@ -235,7 +235,7 @@ function needsOfDeregister(
 
 /** A known ID under a new name removes the node that had it. */
 function needsOfNode({ node, id }: { readonly node: string; readonly id: string }, rows: Rows): readonly Permission[] {
-  const needs = onNode("node", node, rows);
+  const needs = [toWrite("node", node)];
   const owner = rows.nodeById(id)?.node ?? node;
   return owner === node ? needs : [...needs, ...stored("node", owner)];
 }
@@ -256,16 +256,16 @@ function needsOfCheck(
   const id = check.checkId || check.name;
   const replaced = rows.check(node, id);
   const needs = replaced === undefined ? [] : ownerOf(replaced, node, rows);
-  if (check.serviceId === "") return [...onNode("node", node, rows), ...needs];
+  if (check.serviceId === "") return [toWrite("node", node), ...needs];
   const service = rows.service(node, check.serviceId);
   if (service === undefined && !written.has(foldedKey(node, check.serviceId))) return undefined;
-  const isForeignId = foldedKey(reservedFor(id) ?? check.serviceId) !== foldedKey(check.serviceId);
-  return [...stored("service", service?.service), ...needs, ...(isForeignId ? onNode("node", node, rows) : [])];
+  const isForeignId = !sameName(reservedFor(id) ?? check.serviceId, check.serviceId);
+  return [...stored("service", service?.service), ...needs, ...(isForeignId ? [toWrite("node", node)] : [])];
 }
 
 /** The check's own copy of the service's name may be out of date. */
 function ownerOf({ serviceId, serviceName }: CheckRecord, node: string, rows: Rows): readonly Permission[] {
-  return serviceId === "" ? onNode("node", node, rows) : stored("service", rows.service(node, serviceId)?.service ?? serviceName);
+  return serviceId === "" ? [toWrite("node", node)] : stored("service", rows.service(node, serviceId)?.service ?? serviceName);
 }
 
 function instanceKey(node: string, { id, service }: ServiceFields): string {
@@ -274,12 +274,6 @@ function instanceKey(node: string, { id, service }: ServiceFields): string {
 
 function mayWrite(authorizer: Authorizer, needs: readonly Permission[]): boolean {
   return needs.every(({ resource, name }) => authorizer.allows(resource, "write", name));
-}
-
-function onNode(resource: "node" | "session", node: string, rows: Rows): readonly Permission[] {
-  const need = toWrite(resource, node);
-  const known = rows.node(node)?.node ?? node;
-  return known === node ? [need] : [need, ...stored(resource, known)];
 }
 
 function stored(resource: Permission["resource"], name: string | undefined): readonly Permission[] {

@@ -5,6 +5,7 @@ import type { Visibility } from "../../catalog/model/result-filter.ts";
 import { unreachable } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { requiredPermissions } from "./queries.ts";
+import { sameName } from "../../types/names.ts";
 
 const kindsOf = {
   key: ["key", "tree"],
@@ -22,9 +23,9 @@ export function lastRemoval(departures: RemovalLog, query: Query, visibility: Vi
   const { rows, prefix = "", about } = requiredPermissions(query, false);
   // A node may be asked for by its ID, and a proxy by its destination.
   const isIndirect = query.kind === "nodeServices" || ("through" in query && query.through !== undefined);
-  const asked = about === undefined || isIndirect ? undefined : about[1].toLowerCase();
+  const asked = about === undefined || isIndirect ? undefined : about[1];
   const shows = (subject: "node" | "service" | "session", name: string): boolean =>
-    (asked === undefined || about?.[0] !== subject || name.toLowerCase() === asked) && visibility.shows(subject, name);
+    (asked === undefined || about?.[0] !== subject || sameName(name, asked)) && visibility.shows(subject, name);
 
   function counts(kind: RemovalKind, name: string, service: string): boolean {
     switch (kind) {

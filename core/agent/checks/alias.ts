@@ -1,6 +1,7 @@
 import type { CheckFields, NodeInfo } from "../../catalog/model/records.ts";
 import type { CheckOutcome } from "./checks.ts";
 import { messageOf } from "../../types/errors.ts";
+import { sameName } from "../../types/names.ts";
 
 /** As in Consul, one failed call is tolerated, because each restart of a server causes one. */
 const forgivenFailuresMax = 1;
@@ -105,9 +106,9 @@ export class RemoteAlias {
 
 function outcomeOf(target: AliasTarget, found: NodeInfo | undefined): CheckOutcome {
   const { checks = [], services = [] } = found ?? {};
-  const checksOf = (id: string) => checks.filter(({ serviceId }) => serviceId === id);
+  const checksOf = (id: string) => checks.filter(({ serviceId }) => sameName(serviceId, id));
   if (target.service === "" && checksOf("").length === 0) return targetMissing(target);
-  const serviceExists = (wanted: string) => services.some(({ id }) => id === wanted);
+  const serviceExists = (wanted: string) => services.some(({ id }) => sameName(id, wanted));
   // None of these checks is the alias itself, whatever their IDs are.
   return aliasOutcome("", target, { checksOf, serviceExists, targetOf: () => undefined });
 }

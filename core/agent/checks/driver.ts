@@ -37,6 +37,7 @@ import {
   type CheckRun,
   ChecksMachine,
 } from "./checks.ts";
+import { NameMap, sameName } from "../../types/names.ts";
 
 export interface ChecksDriverOptions extends RunPorts {
   readonly random: Random;
@@ -94,7 +95,7 @@ export class ChecksDriver {
   #turning = false;
   #stopped = false;
   #localVersion = -1;
-  #byService = new Map<string, CheckFields[]>();
+  #byService = new NameMap<CheckFields[]>();
 
   constructor(options: ChecksDriverOptions) {
     this.#options = options;
@@ -286,7 +287,7 @@ export class ChecksDriver {
     const { localState } = this.#options;
     if (!this.#machine.hasAliases || localState.version === this.#localVersion) return;
     this.#localVersion = localState.version;
-    this.#byService = new Map();
+    this.#byService = new NameMap();
     for (const { check } of localState.checks.values()) {
       const others = this.#byService.get(check.serviceId);
       if (others === undefined) this.#byService.set(check.serviceId, [check]);
@@ -334,7 +335,7 @@ export class ChecksDriver {
   #followIfRemote(definition: CheckDefinition): void {
     const { id, aliasNode, token } = definition;
     const { nodeName, followNode } = this.#options;
-    if (aliasNode === "" || aliasNode.toLowerCase() === nodeName.toLowerCase()) return;
+    if (aliasNode === "" || sameName(aliasNode, nodeName)) return;
     const onOutcome = () => this.#feed({ kind: "localChanged" });
     this.#remoteAliases.set(id, new RemoteAlias(followNode, { ...aliasTarget(definition), token }, onOutcome));
   }

@@ -11,6 +11,7 @@ import { formatDuration } from "../../go/duration.ts";
 import { type AgentError, rejected } from "../../types/errors.ts";
 import type { JsonObject } from "../../types/json.ts";
 import type { LocalService } from "../../api/local.ts";
+import { sameName } from "../../types/names.ts";
 
 export function serviceFields(definition: ServiceDefinition): ServiceFields {
   return {
@@ -117,7 +118,7 @@ export function sidecarPort(id: string, holders: PortHolders, { sidecarMin, side
   if (sidecarMin < 1 || sidecarMax < 1) throw noPort("auto-assignment disabled in config");
   const { services, earlier, servicePort } = holders;
   const taken = new Set([servicePort]);
-  for (const { service } of services.values()) if (service.id !== id) taken.add(service.port);
+  for (const { service } of services.values()) if (!sameName(service.id, id)) taken.add(service.port);
   const own = services.get(id)?.service.port ?? earlier.get(id) ?? 0;
   if (own >= sidecarMin && own <= sidecarMax && !taken.has(own)) return own;
   for (const port of earlier.values()) taken.add(port);

@@ -5,11 +5,15 @@
  *
  * The ID of a removed service or check is kept until the catalog has confirmed the deletion. This
  * file only holds data. It never waits and has no timers.
+ *
+ * IDs are equal as in the catalog. The maps find an ID in any spelling. The methods take it as
+ * `serviceId` and `checkId` return it, because files and timers are kept under that spelling.
  */
 import type { CheckFields, ServiceFields } from "../../catalog/model/records.ts";
 import type { LocalCheck, LocalService } from "../../api/local.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { EpochMillis } from "../../types/ids.ts";
+import { NameMap } from "../../types/names.ts";
 
 /** See central-config.ts. */
 export interface ServiceDefaults {
@@ -24,8 +28,8 @@ export const serviceKey = (id: string): string => `service ${id}`;
 export const checkKey = (id: string): string => `check ${id}`;
 
 export class LocalState {
-  readonly #services = new Map<string, LocalService>();
-  readonly #checks = new Map<string, LocalCheck>();
+  readonly #services = new NameMap<LocalService>();
+  readonly #checks = new NameMap<LocalCheck>();
   /** The IDs of each service's checks. The node's own checks are under "". */
   readonly #checkIds = new Map<string, Set<string>>();
   /**
@@ -35,8 +39,8 @@ export class LocalState {
   readonly #owedServices = new Set<string>();
   readonly #owedChecks = new Set<string>();
   /** Services that were deleted here, and may still be in the catalog. Others have no entry. */
-  readonly removedServices = new Map<string, LocalService | undefined>();
-  readonly removedChecks = new Map<string, LocalCheck | undefined>();
+  readonly removedServices = new NameMap<LocalService | undefined>();
+  readonly removedChecks = new NameMap<LocalCheck | undefined>();
   /** Checks of which only the output has changed. Sending it may wait (check_update_interval). */
   readonly deferredOutputs = new Set<string>();
   /** Checks that still have their initial status, because they have had no result. */
@@ -60,6 +64,15 @@ export class LocalState {
 
   get checks(): ReadonlyMap<string, LocalCheck> {
     return this.#checks;
+  }
+
+  /** Returns an ID as the service that has it spells it, or else unchanged. */
+  serviceId(id: string): string {
+    return this.#services.spellingOf(id);
+  }
+
+  checkId(id: string): string {
+    return this.#checks.spellingOf(id);
   }
 
   /** The services that are out of sync. */

@@ -33,6 +33,7 @@ import type { Persisted } from "./persisted.ts";
 import { shownDefinition, withBareUrls } from "./shown-definition.ts";
 import { TtlStates } from "./ttl-states.ts";
 import { keepFront } from "../checks/output.ts";
+import { NameMap, sameName } from "../../types/names.ts";
 
 /** The web UI polls the runs of a check through gossip datagrams, so the answer has to be small. */
 const polledOutputBytesMax = 512;
@@ -122,23 +123,23 @@ export class Registrations implements LocalApi {
   }
 
   deregisterService(id: string, permit?: Permit): Promise<void> {
-    const sent = () => this.#sent(serviceKey(id), serviceKey(sidecarName(id)));
-    return this.#change((files) => this.#deregisterService(files, id), permit, sent);
+    const sent = () => this.#sent(this.#serviceKey(id), this.#serviceKey(sidecarName(id)));
+    return this.#change((files) => this.#deregisterService(files, this.#state.serviceId(id)), permit, sent);
   }
 
   async registerCheck(given: CheckDefinition, permit?: Permit): Promise<void> {
     refuseIf(validateCheckDefinition(given));
-    const sent = () => this.#sent(checkKey(idOf(given)));
+    const sent = () => this.#sent(this.#checkKey(idOf(given)));
     return this.#change((files) => this.#registerCheck(files, given), permit, sent);
   }
 
   deregisterCheck(id: string, permit?: Permit): Promise<void> {
-    const sent = () => this.#sent(checkKey(id));
-    return this.#change((files) => this.#deregisterCheck(files, id), permit, sent);
+    const sent = () => this.#sent(this.#checkKey(id));
+    return this.#change((files) => this.#deregisterCheck(files, this.#state.checkId(id)), permit, sent);
   }
 
   async awaitRemoval(kind: "service" | "check", id: string): Promise<void> {
-    const keys = kind === "service" ? [serviceKey(id), serviceKey(sidecarName(id))] : [checkKey(id)];
+    const keys = kind === "service" ? [this.#serviceKey(id), this.#serviceKey(sidecarName(id))] : [this.#checkKey(id)];
     await this.#commits.add((files) => files.dependOn(keys[0] as string));
     await this.#sent(...keys);
   }
@@ -167,6 +168,15 @@ export class Registrations implements LocalApi {
     await this.#options.sent?.(keys);
   }
 
+  /** The key of the present or just removed service that has this ID in any spelling. */
+  #serviceKey(id: string): string {
+    return serviceKey(this.#state.serviceId(this.#state.removedServices.spellingOf(id)));
+  }
+
+  #checkKey(id: string): string {
+    return checkKey(this.#state.checkId(this.#state.removedChecks.spellingOf(id)));
+  }
+
   #admit(bytes: number): void {
     this.#options.admit?.(bytes);
     this.#commits.admit();
@@ -192,20 +202,38 @@ export class Registrations implements LocalApi {
 
   #addAndPersist(files: FileChanges, accepted: AcceptedService, replacesChecks: boolean): void {
     const { definition, fields, checks } = accepted;
-    if (replacesChecks) {
-      const kept = new Set(checks.map((check) => check.id));
-      for (const { check } of this.#state.checksOf(fields.id))
-        if (!kept.has(check.checkId)) this.#deregisterCheck(files, check.checkId);
-    }
+    const kept = new Set(checks.map(({ id }) => this.#state.checkId(id)));
+    for (const { check } of replacesChecks ? this.#state.checksOf(fields.id) : this.#checksOfFormerOwner(accepted))
+      if (!kept.has(check.checkId)) this.#deregisterCheck(files, check.checkId);
     this.#setService(accepted);
-    for (const check of checks) this.#addCheck(check, this.#state.checks.get(check.id)?.check);
     files.saveService(definition, fields.id);
-    for (const check of checks) this.#saveCheck(files, check);
+    for (const given of checks) {
+      const check = { ...given, id: this.#state.checkId(given.id) };
+      this.#addCheck(check, this.#state.checks.get(check.id)?.check);
+      this.#saveCheck(files, check);
+    }
+  }
+
+  /**
+   * If an ID passes to a service of another name, returns the checks that others have registered
+   * for it. Their tokens were tested for the old name, so they must not fail or remove the new one.
+   */
+  #checksOfFormerOwner({ definition, fields, isFromFile }: AcceptedService): readonly LocalCheck[] {
+    return this.#state
+      .checksOf(fields.id)
+      .filter((entry) => !entry.isFromFile && this.#changesOwner(entry.check.serviceName, fields.service))
+      .filter(({ token }) => isFromFile || token !== definition.token);
+  }
+
+  #changesOwner(formerName: string, name: string): boolean {
+    return !sameName(formerName, name) && this.#options.config().acl.isEnabled;
   }
 
   /** Says what a definition stands for. Throws if this agent cannot or may not have it. */
   #accept(given: ServiceDefinition, from: "remote" | "file"): AcceptedService {
-    const definition = this.#options.hooks.filter("registerService", given);
+    const filtered = this.#options.hooks.filter("registerService", given);
+    const id = from === "file" ? idOf(filtered) : this.#state.serviceId(idOf(filtered));
+    const definition = id === idOf(filtered) ? filtered : { ...filtered, id };
     const fields = serviceFields(definition);
     const checks = checksOf(definition, fields);
     for (const check of checks) requireAllowed(check, from, this.#options.config());
@@ -235,7 +263,8 @@ export class Registrations implements LocalApi {
   }
 
   #deregisterService(files: FileChanges, id: string): void {
-    if (this.#sidecars.has(sidecarName(id))) this.#deregisterService(files, sidecarName(id));
+    const sidecar = this.#state.serviceId(sidecarName(id));
+    if (this.#sidecars.has(sidecar)) this.#deregisterService(files, sidecar);
     files.forgetService(id, this.#sidecars.delete(id));
     const known = this.#state.removeService(id);
     for (const { check } of this.#state.checksOf(id)) this.#deregisterCheck(files, check.checkId);
@@ -243,7 +272,8 @@ export class Registrations implements LocalApi {
   }
 
   #registerCheck(files: FileChanges, given: CheckDefinition): void {
-    const definition = this.#acceptCheck(given, "remote", this.#state.services);
+    const ids = { id: this.#state.checkId(idOf(given)), serviceId: this.#state.serviceId(given.serviceId) };
+    const definition = this.#acceptCheck({ ...given, ...ids }, "remote", this.#state.services);
     const isNew = !this.#state.checks.has(definition.id);
     if (isNew) this.#admit(sizeOf(definition));
     this.#addCheck(definition);
@@ -285,7 +315,8 @@ export class Registrations implements LocalApi {
     this.#state.removeCheck(id);
   }
 
-  async updateTtl(checkId: string, status: "passing" | "warning" | "critical", output: string): Promise<void> {
+  async updateTtl(id: string, status: "passing" | "warning" | "critical", output: string): Promise<void> {
+    const checkId = this.#state.checkId(id);
     if (!["passing", "warning", "critical"].includes(status))
       refuseIf(`Invalid check status: '${status}'. Give passing, warning or critical`);
     if (this.#runner?.updateTtl(checkId, status, output) !== true)
@@ -293,7 +324,8 @@ export class Registrations implements LocalApi {
     await this.#ttlStates.written(checkId).finally(() => this.#sent(checkKey(checkId)));
   }
 
-  checkRuns(checkId: string): CheckRuns {
+  checkRuns(id: string): CheckRuns {
+    const checkId = this.#state.checkId(id);
     const check = this.#state.checks.get(checkId)?.check;
     const since = this.#state.since(checkId);
     if (check === undefined || since === undefined) throw unknownId("check", checkId);
@@ -305,7 +337,7 @@ export class Registrations implements LocalApi {
 
   async runCheck(checkId: string): Promise<CheckRuns> {
     if (!this.#state.checks.has(checkId)) throw unknownId("check", checkId);
-    const output = await this.#runner?.demand(checkId);
+    const output = await this.#runner?.demand(this.#state.checkId(checkId));
     if (output === undefined) {
       const message = `The check ${JSON.stringify(checkId)} has nothing to run: its status is set from outside.`;
       throw badRequest(message);
@@ -314,8 +346,12 @@ export class Registrations implements LocalApi {
   }
 
   setServiceMaintenance(id: string, enable: boolean, reason: string, token = "", permit?: Permit): Promise<boolean> {
-    const sent = () => this.#sent(checkKey(serviceMaintenanceId(id)));
-    return this.#change((files) => this.#setServiceMaintenance(files, id, enable, reason, token), permit, sent);
+    const sent = () => this.#sent(this.#checkKey(serviceMaintenanceId(id)));
+    return this.#change(
+      (files) => this.#setServiceMaintenance(files, this.#state.serviceId(id), enable, reason, token),
+      permit,
+      sent,
+    );
   }
 
   #setServiceMaintenance(files: FileChanges, id: string, enable: boolean, reason: string, token: string): boolean {
@@ -333,7 +369,7 @@ export class Registrations implements LocalApi {
   setNodeMaintenance(enable: boolean, reason: string, token = ""): Promise<void> {
     const notes = reason === "" ? nodeMaintenanceReason : reason;
     const check = { ...maintenanceCheck, checkId: nodeMaintenanceId, name: "Node Maintenance Mode", notes, serviceId: "" };
-    const sent = () => this.#sent(checkKey(nodeMaintenanceId));
+    const sent = () => this.#sent(this.#checkKey(nodeMaintenanceId));
     return this.#change((files) => this.#setMaintenance(files, enable, check, token), undefined, sent);
   }
 
@@ -387,12 +423,12 @@ export class Registrations implements LocalApi {
   loadAll(): Promise<void> {
     return this.#commits.alone(async (files) => {
       const { persisted } = this.#options;
-      for (const definition of (await persisted?.services()) ?? [])
-        this.#setService({ definition, fields: serviceFields(definition), checks: [], isFromFile: false });
+      for (const definition of (await persisted?.services()) ?? []) this.#loadKeptService(files, definition);
       const checks = (await persisted?.checks((check) => this.#recordOf(check))) ?? [];
       const ttlStates = (await persisted?.ttlStates()) ?? [];
+      const kept = new Map(this.#state.services);
       const obsolete = this.#applyFiles(this.#acceptFiles(""));
-      for (const check of checks) this.#loadKeptCheck(check, obsolete);
+      for (const check of checks) this.#loadKeptCheck(check, kept, obsolete);
       this.#savesTtlStates = false;
       for (const [id, state] of ttlStates) this.#loadTtlState(id, state);
       this.#savesTtlStates = persisted !== undefined;
@@ -421,19 +457,18 @@ export class Registrations implements LocalApi {
   /** Validates the files' definitions without applying them. `task` prefixes error messages. */
   #acceptFiles(task: string): FileDefinitions {
     // A check in a file may belong to a service that came through the API.
-    const all = new Map<string, Pick<LocalService, "service">>(
-      [...this.#state.services].filter(([, entry]) => !entry.isFromFile),
-    );
+    const all = new NameMap<Pick<LocalService, "service">>([...this.#state.services].filter(([, entry]) => !entry.isFromFile));
     const services = prefixed(task && `${task}services: `, () => this.#acceptFileServices(all));
     const checks = prefixed(task && `${task}checks: `, () => this.#acceptFileChecks(all));
+    const allChecks = [...services.flatMap((service) => service.checks), ...checks];
     return {
-      services: new Map(services.map((service) => [service.fields.id, service])),
-      checks: new Map([...services.flatMap((service) => service.checks), ...checks].map((check) => [check.id, check])),
+      services: new NameMap(services.map((service) => [service.fields.id, service])),
+      checks: new NameMap(allChecks.map((check) => [check.id, { ...check, serviceId: all.spellingOf(check.serviceId) }])),
     };
   }
 
   /** Returns the services of the files with their sidecars, and adds them to `all`. */
-  #acceptFileServices(all: Map<string, Pick<LocalService, "service">>): readonly AcceptedService[] {
+  #acceptFileServices(all: NameMap<Pick<LocalService, "service">>): readonly AcceptedService[] {
     const earlier = new Map<string, number>();
     const accepted = this.#options.config().services.map((definition) => {
       const id = idOf(definition);
@@ -474,16 +509,24 @@ export class Registrations implements LocalApi {
   #applyFiles(files: FileDefinitions): Obsolete {
     const { services, checks } = this.#state;
     const obsolete: Obsolete = { services: [], checks: [] };
+    const foreign = [...files.services.values()].flatMap((service) => this.#checksOfFormerOwner(service));
+    const disowned = new Set(foreign.map(({ check }) => check.checkId));
     for (const [id, { isFromFile }] of [...services]) {
-      if (!isFromFile && files.services.has(id)) obsolete.services.push(id);
-      if (!isFromFile || files.services.has(id)) continue;
-      this.#sidecars.delete(id);
-      this.#state.removeService(id);
+      const defined = files.services.get(id)?.fields.id;
+      if (!isFromFile && defined !== undefined) obsolete.services.push(id);
+      if (defined === undefined ? isFromFile : defined !== id) this.#removeService(id);
     }
     for (const service of files.services.values()) this.#setService(service);
+    // The next service to take the ID of its parent could remove such a sidecar.
+    for (const id of this.#sidecars) {
+      if (services.has(id.slice(0, -sidecarName("").length))) continue;
+      obsolete.services.push(id);
+      this.#removeService(id);
+    }
     for (const [id, { check, isFromFile }] of [...checks]) {
-      const isGone = !files.checks.has(id) && (isFromFile || (check.serviceId !== "" && !services.has(check.serviceId)));
-      if (!isFromFile && (isGone || files.checks.has(id))) obsolete.checks.push(id);
+      const defined = files.checks.get(id)?.id;
+      const isGone = defined === undefined ? isFromFile || disowned.has(id) || !this.#hasOwner(check) : defined !== id;
+      if (!isFromFile && (isGone || defined !== undefined)) obsolete.checks.push(id);
       if (isGone) this.#removeCheck(id);
     }
     for (const definition of files.checks.values()) {
@@ -493,9 +536,36 @@ export class Registrations implements LocalApi {
     return obsolete;
   }
 
-  #loadKeptCheck(definition: CheckDefinition, obsolete: Obsolete): void {
-    const serviceIsGone = definition.serviceId !== "" && !this.#state.services.has(definition.serviceId);
-    if (this.#state.checks.has(definition.id) || serviceIsGone) {
+  #removeService(id: string): void {
+    this.#sidecars.delete(id);
+    this.#state.removeService(id);
+  }
+
+  /** False if a check's service is gone, or one with another spelling of the ID has replaced it. */
+  #hasOwner({ serviceId }: Pick<CheckFields, "serviceId">): boolean {
+    return serviceId === "" || this.#state.services.get(serviceId)?.service.id === serviceId;
+  }
+
+  /** An agent of Consul may have left two services that are one to the catalog. */
+  #loadKeptService(files: FileChanges, definition: ServiceDefinition): void {
+    const fields = serviceFields(definition);
+    const kept = this.#state.serviceId(fields.id);
+    if (kept === fields.id) {
+      this.#setService({ definition, fields, checks: [], isFromFile: false });
+      return;
+    }
+    this.#options.logger.log("warn", "Dropping a service whose ID differs from another only in case", {
+      service: fields.id,
+      kept,
+    });
+    files.forgetService(fields.id);
+  }
+
+  /** `kept` are the services of the data directory, before those of the files replaced any. */
+  #loadKeptCheck(definition: CheckDefinition, kept: ReadonlyMap<string, LocalService>, obsolete: Obsolete): void {
+    const owner = this.#state.services.get(definition.serviceId)?.service.service ?? "";
+    const formerOwner = kept.get(definition.serviceId)?.service.service ?? owner;
+    if (this.#state.checks.has(definition.id) || !this.#hasOwner(definition) || this.#changesOwner(formerOwner, owner)) {
       obsolete.checks.push(definition.id);
       return;
     }
@@ -535,7 +605,7 @@ export class Registrations implements LocalApi {
 
   #setMaintenance(files: FileChanges, enable: boolean, check: CheckFields, token: string): void {
     const known = this.#state.checks.has(check.checkId);
-    if (enable === known) files.dependOn(checkKey(check.checkId));
+    if (enable === known) files.dependOn(checkKey(this.#state.checkId(check.checkId)));
     else if (enable) {
       this.#state.setCheck(check, token);
       this.#options.logger.log(
@@ -545,7 +615,7 @@ export class Registrations implements LocalApi {
       );
       const { checkId: id, name, notes, serviceId } = check;
       this.#saveCheck(files, checkDefinition({ id, name, notes, serviceId, token }));
-    } else this.#deregisterCheck(files, check.checkId);
+    } else this.#deregisterCheck(files, this.#state.checkId(check.checkId));
   }
 }
 

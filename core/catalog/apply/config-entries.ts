@@ -94,9 +94,9 @@ export function configEntries(
     if (entryKinds.includes(intentionsKind)) {
       const names = new Set<string>();
       for (const { destination } of tables.intentions.rows()) {
-        const row = names.has(destination.name) ? undefined : intentionsEntry(tables, destination.name);
+        const row = names.has(foldedKey(destination.name)) ? undefined : intentionsEntry(tables, destination.name);
         if (row !== undefined) rows.push(row);
-        names.add(destination.name);
+        names.add(foldedKey(destination.name));
         yield;
       }
     }

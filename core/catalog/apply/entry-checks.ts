@@ -126,7 +126,7 @@ class EntryCheck {
       if (entry.Kind === "ingress-gateway") gateways.push(entry);
       if (!entry.Kind.startsWith("service-") || this.#chains.has(entry.Name)) continue;
       this.#chainOf(entry.Name);
-      if (entry.Kind === "service-defaults" && this.#tables.intentions.hasBy("needsHttp", JSON.stringify(entry.Name)))
+      if (entry.Kind === "service-defaults" && this.#tables.intentions.hasBy("needsHttp", foldedKey(entry.Name)))
         this.speaksHttp(entry.Name);
       const naming = this.#tables.configEntries.by("named", foldedKey(entry.Name));
       this.#spend(naming.length);
@@ -175,11 +175,10 @@ class EntryCheck {
   }
 }
 
-/** Names match in exact case, as in ACL rules: access to "DB" must not show or route "db". */
 export function entryFinder(tables: Tables, resultFilter?: ResultFilter): FindEntry {
   return <Kind extends EntryKind>(kind: Kind, name: string) => {
     const row = tables.configEntries.get(foldedKey(kind, name));
-    if (row?.entry.Name !== name) return undefined;
+    if (row === undefined) return undefined;
     resultFilter?.shapedBy(row);
     return row.entry as ConfigEntry<Kind>;
   };

@@ -2,6 +2,7 @@
  * Tells the commands that make the state larger from those that a cluster needs while its memory is
  * full. The answer is for the leader alone, and may be outdated when the command is applied.
  */
+import { findEntry } from "./config-entries.ts";
 import { wellFormed } from "../../go/text.ts";
 import { unreachable } from "../../types/errors.ts";
 import { statusOutputLengthMax } from "../../types/work-limits.ts";
@@ -28,7 +29,7 @@ export function growsState(tables: Tables, rows: Rows, command: Command): boolea
     case "preparedQueryPut":
       return isLarger(command.query, rows.preparedQuery(command.query.id));
     case "configEntryPut":
-      return isLarger({ entry: command.entry }, rows.configEntry(command.entry.Kind, command.entry.Name));
+      return isLarger({ entry: command.entry }, findEntry(tables, command.entry.Kind, command.entry.Name));
     case "intentionPut":
       return isLarger(command.intention, rows.intention(command.intention.id));
     case "intentionsReplace":

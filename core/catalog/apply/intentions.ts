@@ -1,10 +1,8 @@
 /**
- * Intentions: at most one from a source to a destination. A command finds them only by their exact
- * names, because the caller's permissions were checked for those. Either all intentions of a
+ * Intentions: at most one from a source to a destination. Either all intentions of a
  * destination have an ID, or none has.
  */
 import {
-  denialFor,
   type Ends,
   endOf,
   type Intention,
@@ -36,6 +34,7 @@ import { foldedKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { idKey } from "../model/uuid.ts";
 import { topics } from "../tables/watch.ts";
+import { foldedName } from "../../types/names.ts";
 
 export function findIntention(tables: Tables, id: string): IntentionRecord | undefined {
   return tables.intentions.by("id", idKey(id))[0];
@@ -50,21 +49,10 @@ function holderOf(tables: Tables, { source, destination }: Ends): IntentionRecor
   return tables.intentions.rows(...keyParts(destination), ...keyParts(source))[0];
 }
 
-/** The intentions that have exactly this end. */
+/** The intentions that have this end, and no wildcard in its place. */
 export function intentionsAt(tables: Tables, side: Side, end: IntentionEnd): readonly IntentionRecord[] {
   const rows = side === "source" ? tables.intentions.by(side, ...keyParts(end)) : tables.intentions.rows(...keyParts(end));
-  return rows.filter((row) => sameEnd(row[side], end));
-}
-
-/**
- * The denials for other spellings of a destination, from all sources or from one. An intention with
- * the exact spelling and the same source wins over them.
- */
-export function respelledDenials(tables: Tables, destination: IntentionEnd, source?: IntentionEnd): readonly IntentionRecord[] {
-  return tables.intentions
-    .rows(...keyParts(destination), ...(source ? keyParts(source) : []))
-    .flatMap((row) => denialFor(destination, row) ?? [])
-    .filter((row) => sameEnd(row.source, source ?? row.source) && !intentionBetween(tables, { source: row.source, destination }));
+  return rows.filter((row) => sameEnd(side, row[side], end));
 }
 
 /** True if more than `rowsMax` intentions have this end, in any spelling. */
@@ -102,7 +90,7 @@ export function entryWith(tables: Tables, intention: Intention): IntentionsEntry
   if (!isEmpty(meta) && !sameData(meta, entry.Meta))
     throw new CommandRejected("Meta must not be specified, or should be unchanged during an update. It belongs to the entry");
   const others = intentionsOf(entry);
-  const at = others.findIndex((other) => sameEnd(other.source, source));
+  const at = others.findIndex((other) => sameEnd("source", other.source, source));
   const rows = at < 0 ? [...others, intention] : others.with(at, intention);
   const loser = rows.find((row) => row.id !== "" && !isEmpty(row.meta));
   if (loser) throw new CommandRejected(`${intentionText(loser)} would lose its Meta. Remove that first, or write by ID`);
@@ -124,7 +112,7 @@ export function putIntention(tables: Tables, index: LogIndex, { mode, intention 
         );
   if (mode === "copy") copy(tables, index, before, intention);
   else write(tables, index, mode === "create" ? undefined : before, intention);
-  if (before !== undefined && sameEnd(before.destination, intention.destination)) return before.id;
+  if (before !== undefined && sameEnd("destination", before.destination, intention.destination)) return before.id;
   if (mode !== "copy") checkRoom(tables, intention.destination);
   if (before !== undefined) noteRemoval(tables, index, before.destination);
   return (before ?? intention).id;
@@ -148,12 +136,12 @@ export function replaceIntentions(tables: Tables, index: LogIndex, command: Conn
   const wanted = new Map<string, Intention>();
   for (const given of command.intentions) {
     const intention = { ...given, destination };
-    const key = intentionKey(intention).toLowerCase();
+    const key = foldedName(intentionKey(intention));
     if (wanted.has(key)) throw new CommandRejected(`Sources defines ${goQuote(given.source.name)} more than once`);
     wanted.set(key, intention);
   }
   const gone = before.filter((row) => {
-    const successor = wanted.get(intentionKey(row).toLowerCase());
+    const successor = wanted.get(foldedName(intentionKey(row)));
     return successor === undefined || !sameEnds(row, successor);
   });
   for (const row of gone) exchange(tables, index, row, undefined);

@@ -44,10 +44,6 @@ export class RecordingRows implements Rows {
     return this.#note("preparedQuery", id, "", this.#rows.preparedQuery(id));
   }
 
-  configEntry(kind: string, name: string) {
-    return this.#note("configEntry", kind, name, this.#rows.configEntry(kind, name));
-  }
-
   intention(id: string) {
     return this.#note("intention", id, "", this.#rows.intention(id));
   }
@@ -71,7 +67,7 @@ export function preconditionsHold(command: Command, rows: Rows): boolean {
 
 /** Whether each row that a registration replaces has the node and service name that it gives. */
 function replacesOnlyOwn({ node, id, service, checks }: RegisterCommand, rows: Rows): boolean {
-  if ((rows.node(node)?.node ?? node) !== node || (rows.nodeById(id)?.node ?? node) !== node) return false;
+  if ((rows.nodeById(id)?.node ?? node) !== node) return false;
   const replaced = service && rows.service(node, service.id || service.service);
   if (replaced !== undefined && replaced.service !== service?.service) return false;
   for (const { checkId, name, serviceId } of checks)
@@ -81,7 +77,6 @@ function replacesOnlyOwn({ node, id, service, checks }: RegisterCommand, rows: R
 
 function namesOf(row: Row): string | null {
   if (row === undefined) return null;
-  if ("entry" in row) return row.entry.Name;
   if ("destination" in row) return row.destination.name;
   if (!("node" in row)) return JSON.stringify([isNamed(row), row.name]);
   if ("checkId" in row) return JSON.stringify([row.node, row.serviceId, row.serviceName]);

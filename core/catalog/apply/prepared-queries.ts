@@ -9,6 +9,7 @@ import { foldedKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { idKey, idLookupFault } from "../model/uuid.ts";
 import { topics } from "../tables/watch.ts";
+import { sameName } from "../../types/names.ts";
 
 /** Returns the ID. */
 export function putPreparedQuery(tables: Tables, index: LogIndex, { mode, query }: ConnectCommandOf<"preparedQueryPut">): string {
@@ -51,6 +52,5 @@ export function deletePreparedQuery(tables: Tables, index: LogIndex, id: string)
 
 /** "" finds the template without a name. */
 export function queryNamed(tables: Tables, name: string): PreparedQueryRecord | undefined {
-  const folded = name.toLowerCase();
-  return tables.preparedQueries.by("name", foldedKey(name)).find((query) => query.name.toLowerCase() === folded);
+  return tables.preparedQueries.by("name", foldedKey(name)).find((query) => sameName(query.name, name));
 }

@@ -10,6 +10,7 @@ import { foldedKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { metaFault } from "../model/validate-service.ts";
 import { topics } from "../tables/watch.ts";
+import { sameName } from "../../types/names.ts";
 
 /** Registers or updates a service. The same registration again changes nothing. */
 export function putService(tables: Tables, index: LogIndex, node: string, fields: ServiceFields): void {
@@ -46,7 +47,7 @@ export function putService(tables: Tables, index: LogIndex, node: string, fields
   shareServiceFields(service, host);
   tables.services.put(service);
   tables.note({ kind: "service", before, after: service });
-  if (before !== undefined && before.service.toLowerCase() !== service.service.toLowerCase()) afterLoss(tables, before, index);
+  if (before !== undefined && !sameName(before.service, service.service)) afterLoss(tables, before, index);
   // This also marks the mesh name that the instance has represented until now.
   if (before !== undefined) markService(tables, before, index);
   tables.bump(topics.service(service.service), index);

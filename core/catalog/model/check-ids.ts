@@ -1,4 +1,5 @@
 /** The IDs of checks that agents make themselves. */
+import { foldedName, sameName } from "../../types/names.ts";
 
 /** The leader keeps this check for each member of the gossip pool. */
 export const serfHealth = "serfHealth";
@@ -16,11 +17,10 @@ export function maintenanceIdOf(serviceId: string): string {
 
 /**
  * The ID of the service for which a check's ID is reserved, "" for the node, or undefined for an
- * ordinary ID. Another service's check under such an ID would keep the owner from using it. Ignores
- * case, as the catalog does.
+ * ordinary ID. Another service's check under such an ID would keep the owner from using it.
  */
 export function reservedFor(checkId: string): string | undefined {
-  const folded = checkId.toLowerCase();
-  if (folded === nodeMaintenanceId || folded === serfHealth.toLowerCase()) return "";
+  const folded = foldedName(checkId);
+  if (folded === nodeMaintenanceId || sameName(checkId, serfHealth)) return "";
   return folded.startsWith(serviceMaintenancePrefix) ? checkId.slice(serviceMaintenancePrefix.length) : undefined;
 }

@@ -3,7 +3,7 @@
  * replace.
  */
 import type { CheckRecord, NodeRecord, ServiceRecord } from "./records.ts";
-import type { ConfigEntryRecord, IntentionRecord, PreparedQueryRecord } from "./connect-records.ts";
+import type { IntentionRecord, PreparedQueryRecord } from "./connect-records.ts";
 
 export interface Rows {
   node(name: string): NodeRecord | undefined;
@@ -11,7 +11,6 @@ export interface Rows {
   service(node: string, id: string): ServiceRecord | undefined;
   check(node: string, id: string): CheckRecord | undefined;
   preparedQuery(id: string): PreparedQueryRecord | undefined;
-  configEntry(kind: string, name: string): ConfigEntryRecord | undefined;
   intention(id: string): IntentionRecord | undefined;
 }
 

@@ -37,6 +37,7 @@ import {
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
+import { foldedName } from "../../types/names.ts";
 
 type Asked = QueryOf<"changes">;
 
@@ -255,11 +256,11 @@ function isFiltered({ prefix, service, node }: ChangeSelection): boolean {
 /** Tests the effects of the kinds that {@link kindsOf} gives. */
 function matcher(selection: ChangeSelection): (effect: Effect) => boolean {
   const { kinds, prefix = "" } = selection;
-  const [service, node] = [selection.service?.toLowerCase(), selection.node?.toLowerCase()];
+  const [service, node] = [selection.service, selection.node].map((name) => name && foldedName(name));
   const wantsAllChecks = kinds === undefined || kinds.includes("check");
   const isNamed = (record: NamedRecord | undefined) =>
     record !== undefined &&
-    (record.node.toLowerCase() === node || (service !== undefined && serviceNameOf(record)?.toLowerCase() === service));
+    (foldedName(record.node) === node || (service !== undefined && foldedName(serviceNameOf(record) ?? "\0") === service));
   return ({ kind, before, after }) => {
     if (kind === "key") return (after ?? before)?.key.startsWith(prefix) === true;
     if (kind === "tree") return before !== undefined && (before.prefix.startsWith(prefix) || prefix.startsWith(before.prefix));

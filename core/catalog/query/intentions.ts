@@ -6,7 +6,7 @@ import { filtered, type Steps, sorted } from "../../types/steps.ts";
 import { matchedNamesMax, shortRowsMax } from "../../types/work-limits.ts";
 import { compileFilter } from "../filter/filter.ts";
 import { intentionFields } from "../filter/filter-fields.ts";
-import { exceedsAt, findIntention, intentionBetween, intentionsAt, respelledDenials } from "../apply/intentions.ts";
+import { exceedsAt, findIntention, intentionBetween, intentionsAt } from "../apply/intentions.ts";
 import { underTopic } from "../tables/plain-table.ts";
 import type { Answers, Evaluation, QueryOf, Selecting } from "../model/queries.ts";
 import type { IntentionRecord } from "../model/connect-records.ts";
@@ -62,7 +62,6 @@ export function intentionMatch(
     const lists: IntentionRecord[][] = [];
     for (const end of ends) {
       const rows = endsCovering(end).flatMap((covering) => intentionsAt(tables, side, covering));
-      if (side === "destination") rows.push(...respelledDenials(tables, end));
       lists.push(yield* sorted(yield* seenBy(isLegacy, rows), byPrecedence));
       yield;
     }
@@ -80,9 +79,7 @@ export function checkMatchedNames(count: number): void {
 
 export function intentionCheck(tables: Tables, query: QueryOf<"intentionCheck">): Evaluation<boolean> {
   const [deciding] = endsCovering(query.destination).flatMap((destination) =>
-    endsCovering(query.source).flatMap(
-      (source) => intentionBetween(tables, { source, destination }) ?? respelledDenials(tables, destination, source),
-    ),
+    endsCovering(query.source).flatMap((source) => intentionBetween(tables, { source, destination }) ?? []),
   );
   return underTopic(tables, topics.intentions, (deciding?.action ?? query.defaultAction) === "allow");
 }

@@ -29,13 +29,13 @@ export function intentionTable(journal: Journal): Table<IntentionRecord, Intenti
     id: (row) => idKey(idOf(row)),
     source: ({ source }) => foldedKey(source.namespace, source.name),
     provider: (row) => providersOf(row).map((name) => JSON.stringify(name)),
-    needsHttp: (row) => (needsHttp(row) ? JSON.stringify(row.destination.name) : undefined),
+    needsHttp: (row) => (needsHttp(row) ? foldedKey(row.destination.name) : undefined),
   });
 }
 
-/** The intentions of one destination are next to one another, however the names are spelled. */
+/** The intentions of one destination are next to one another, however its name is spelled. */
 export function intentionKey({ source, destination }: Ends): string {
   const names = [destination.namespace, destination.name, source.namespace, source.name] as const;
   const { Peer, SamenessGroup, Partition } = source.remote ?? {};
-  return `${foldedKey(...names)}\0${JSON.stringify([...names, Peer, SamenessGroup, Partition])}`;
+  return `${foldedKey(...names)}\0${JSON.stringify([destination.namespace, source.namespace, source.name, Peer, SamenessGroup, Partition])}`;
 }

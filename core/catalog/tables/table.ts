@@ -7,6 +7,7 @@
  */
 import { OrderedMap } from "../../structures/ordered-map.ts";
 import type { Journal } from "./journal.ts";
+import { foldedName } from "../../types/names.ts";
 
 /**
  * Returns the index part of a row's key. A row for which it returns undefined is not in that index.
@@ -157,18 +158,13 @@ function escaped(part: string): string {
   return part.replaceAll("\u0001", "\u0001\u0002").replaceAll("\0", "\u0001\u0001");
 }
 
-/** Makes a key of names, in lower case. Use it to store a row and to look one up. */
+/** Makes a key of folded names. Use it to store a row and to look one up. */
 export function foldedKey(first: string, second?: string, ...more: readonly string[]): string {
   if (second === undefined) return folded(first);
   const key = `${folded(first)}\0${folded(second)}`;
   return more.length === 0 ? key : [key, ...more.map(folded)].join("\0");
 }
 
-/** Most names need no change, and one look at them is quicker than the platform's three calls. */
 function folded(part: string): string {
-  for (let at = 0; at < part.length; at++) {
-    const code = part.charCodeAt(at);
-    if (code < 2 || code > 0x7f || (code >= 0x41 && code <= 0x5a)) return escaped(part).toLowerCase();
-  }
-  return part;
+  return foldedName(escaped(part));
 }

@@ -49,7 +49,7 @@ export async function targetsOf(ask: AgentLink["ask"], random: Random, destinati
   return firstOf({ Service: name, Datacenter: datacenter, Nodes: lots.sort((a, b) => b.lot - a.lot).map(({ row }) => row) });
 }
 
-/** Leaves out gateways, and other spellings: the permission to register "DB" is none to be "db". */
+/** Leaves out gateways, and other spellings, whose certificates do not have the wanted name. */
 function firstOf({ Service: service, Datacenter, Nodes }: Found): readonly Target[] {
   return (Nodes ?? [])
     .filter(({ Service }) => (Service.Proxy?.DestinationServiceName || Service.Service) === service)

@@ -47,7 +47,7 @@ export function addressOf({ id, source, destination }: Ends & { readonly id: str
  */
 export async function createIntention(api: Api, ends: Ends, body: Bytes): Promise<void> {
   const all = intentionsFrom(await api.getJson(intentionsPath));
-  const isByNames = all.some(({ id, destination }) => id === "" && sameEnd(destination, ends.destination));
+  const isByNames = all.some(({ id, destination }) => id === "" && sameEnd("destination", destination, ends.destination));
   if (!isByNames) return void (await api.post(intentionsPath, {}, body));
   if (all.some((other) => sameEnds(other, ends))) throw new CommandError("it exists already. Use -replace");
   await api.put(...addressOf({ ...ends, id: "" }), body);

@@ -14,6 +14,7 @@ import { MeshProxy } from "../proxy/proxy.ts";
 import { stayRegistered } from "../proxy/registration.ts";
 import type { ProxyOptions } from "../proxy/relay.ts";
 import { listFlag, switchFlag, textFlag } from "../flags.ts";
+import { sameName } from "../../../core/types/names.ts";
 
 const flags = {
   "sidecar-for": { ...textFlag("Run the registered sidecar of this service.", "id"), env: "CONNECT_SIDECAR_FOR" },
@@ -109,7 +110,7 @@ async function configure({ context, flags }: ProxyCall, link: AgentLink): Promis
 async function sidecarOf(link: AgentLink, parent: string): Promise<string> {
   const asked = link.ask({ method: "GET", path: "/v1/agent/services" }) as Promise<Record<string, Registered>>;
   const ids = Object.values(await orFail(`Failed looking up sidecar proxy info for ${parent}`, asked))
-    .filter((one) => one.Kind === "connect-proxy" && one.Proxy?.DestinationServiceID?.toLowerCase() === parent.toLowerCase())
+    .filter((one) => one.Kind === "connect-proxy" && sameName(one.Proxy?.DestinationServiceID ?? "", parent))
     .map(({ ID }) => ID);
   if (ids[0] === undefined) throw new CommandError(`No sidecar proxy registered for ${parent}`);
   if (ids.length === 1) return ids[0];

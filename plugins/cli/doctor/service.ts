@@ -6,6 +6,7 @@ import { type CheckStatus, checkState, instanceState, serviceState } from "../..
 import { type DnsAnswer, DnsFailure, lookUpService } from "./dns.ts";
 import type { AgentReader, Self } from "./reader.ts";
 import { type InstanceReport, listed, type Report, shown } from "./report.ts";
+import { sameName } from "../../../core/types/names.ts";
 
 interface Check extends CheckStatus {
   readonly ServiceID: string;
@@ -52,7 +53,7 @@ export async function explainService(agent: AgentReader, report: Report, name: s
   const here = self?.Config.NodeName ?? "";
   const isInCatalog = (id: string) => rows.some(({ Node, Service }) => Service.ID === id && (!self || Node.Node === here));
   const missing = Object.values(local ?? {})
-    .filter(({ ID, Service }) => Service.toLowerCase() === name.toLowerCase() && !isInCatalog(ID))
+    .filter(({ ID, Service }) => sameName(Service, name) && !isInCatalog(ID))
     .map(({ ID }): InstanceReport => {
       const Reasons = ["It is registered at this agent, but the catalog does not show it."];
       return { ID, Node: here || "this agent", DNS: agent.filtered.has(path) ? null : false, Passing: false, Reasons };

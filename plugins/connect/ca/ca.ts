@@ -129,8 +129,11 @@ export class Ca implements ServedCa {
         throw refusal(`SPIFFE ID in CSR must be that of a client agent: ${names.uris[0]}`);
       // A follower must not sign for a token that the leader has revoked.
       await store.fresh("default", cancel);
-      const [resource, name] = id.kind === "agent" ? (["node", id.node] as const) : (["service", id.service] as const);
-      acl.demand(await acl.resolve(token, cancel), { resource, action: "write", name });
+      const subject =
+        id.kind === "agent"
+          ? ({ resource: "node", name: id.node } as const)
+          : ({ resource: "service", name: id.service, isIdentity: true } as const);
+      acl.demand(await acl.resolve(token, cancel), { ...subject, action: "write" });
       // Without ACLs, a certificate of the server port is the credential, which `enrol` lacks.
       if (caller.accessor === "" ? holder !== "agent" : caller.accessor !== anonymous.accessor) charge.refund();
 
@@ -146,7 +149,7 @@ export class Ca implements ServedCa {
         certificates.issue(signer, publicKey, { ...fields, usages: ["clientAuth", "serverAuth"] }),
       );
       const { serial, notBefore, notAfter, uris } = await certificates.describe(leaf);
-      logger.log("debug", "signed a certificate", { [resource]: name, serial });
+      logger.log("debug", "signed a certificate", { [subject.resource]: subject.name, serial });
       // Each certificate needs a higher index than the one before it.
       await store.write({ kind: "barrier" });
       await store.fresh("default", cancel);

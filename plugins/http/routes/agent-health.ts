@@ -12,6 +12,7 @@ import { jsonArray, jsonString, jsonStrings } from "../../../core/go/json-write.
 import { isPretty, refuseNamespace } from "../query.ts";
 import { jsonReply, HttpError } from "../reply.ts";
 import { agentServiceJson, checkHead } from "../shapes.ts";
+import { sameName } from "../../../core/types/names.ts";
 
 export function agentHealthRoutes(context: ApiContext): readonly Route[] {
   return [
@@ -47,7 +48,7 @@ async function byName(context: ApiContext, request: HttpRequest): Promise<HttpRe
   refuseNamespace(request);
   context.agent.acl.demand(await callerOf(context.agent, request), { resource: "service", action: "read", name });
   const instances = [...context.agent.local.services.values()]
-    .filter(({ service }) => service.service === name)
+    .filter(({ service }) => sameName(service.service, name))
     .map((entry) => health(context, entry));
   if (instances.length === 0) return answer(context, request, 404, `ServiceName ${name} Not Found`, "[]");
   // Selects the instance with the worst code. If several have it, selects the first of them.

@@ -1,4 +1,5 @@
 /** tests/interop/acl-rules.test.ts compares errors and decisions with those of the real Consul. */
+import { comparedName } from "../../../core/acl/authorizer.ts";
 import { checkNewRules, parseRules } from "../../../core/acl/rules.ts";
 import { templates } from "../../../core/acl/templates.ts";
 import { AgentError } from "../../../core/types/errors.ts";
@@ -79,12 +80,22 @@ describe("an Access", () => {
         for (const { resource, action, name = "" } of permissions) {
           if (action !== "read" && action !== "list") continue;
           const each = [`${name}z`, ...names].every(
-            (other) => !other.startsWith(name) || authorizer.allows(resource, action, other),
+            (other) =>
+              !comparedName(resource, other).startsWith(comparedName(resource, name)) ||
+              authorizer.allows(resource, action, other),
           );
           assert.equal(authorizer.allowsAll(resource, action, name), each, `${resource}:${action} ${name}`);
         }
       }),
     );
+  });
+
+  it("ignores the case of the names that the catalog folds, except for a certificate", () => {
+    const access = accessBy('service "Kv" { policy = "write" } node_prefix "N" { policy = "read" } key "a" { policy = "read" }');
+    const allowed = [access.allows("service", "write", "\u212aV"), access.allows("node", "read", "n1")];
+    assert.deepEqual([...allowed, access.allows("key", "read", "A")], [true, true, false]);
+    const mayBe = (name: string) => access.decide({ resource: "service", action: "write", name, isIdentity: true }).isAllowed;
+    assert.deepEqual(["Kv", "kv"].map(mayBe), [true, false]);
   });
 
   it("has another id for each difference in permissions", () => {

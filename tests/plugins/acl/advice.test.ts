@@ -29,7 +29,7 @@ describe("an explanation", () => {
     const advice = adviceFor('service_prefix "" { policy = "write" } service "Db" { policy = "read" }');
     const { Rule, Reason } = finish(advice.explain({ resource: "service", action: "write", name: "dB" }));
     assert.equal(Rule, 'service "Db" { policy = "read" }');
-    assert.match(Reason, /another spelling/);
+    assert.match(Reason, /for exactly this name/);
   });
 
   it("traces a permission to intentions back to the rule of the service", () => {

@@ -88,7 +88,7 @@ describe("a token for one service", () => {
   function filled(): Rig {
     const rig = new Rig();
     rig.apply(putDefaults("web"), putDefaults("db"));
-    rig.grant("t", "service:web:write service:DB:read");
+    rig.grant("t", "service:web:write");
     return rig;
   }
 
@@ -109,18 +109,17 @@ describe("a token for one service", () => {
       assert.ok((await waiting).meta.index > minIndex);
     });
 
-  it("cannot steer the proxies of a service whose name differs in case", async () => {
+  it("cannot steer the proxies of a denied service by its name in another case", async () => {
     const rig = new Rig();
-    rig.grant("t", "service:DB:write");
-    await rig.aclStore.write(putDefaults("DB"), options);
-    assert.deepEqual(rig.catalog.evaluate({ kind: "serviceConfig", name: "db", upstreams: [["db", ""]] }).answer, {});
+    rig.grant("t", "service_prefix::write service:db:deny");
+    await assert.rejects(rig.aclStore.write(putDefaults("DB"), options), /Permission denied/);
   });
 
   it("cannot resolve the defaults of another, nor pose as replication", async () => {
     const { aclStore: guard } = filled();
     const resolve = (name: string) => guard.read({ kind: "serviceConfig", name, upstreams: [] }, options);
     await assert.rejects(resolve("db"), /Permission denied/);
-    assert.deepEqual((await resolve("DB")).answer, {});
+    await assert.rejects(resolve("DB"), /Permission denied/);
     for (const command of [putDefaults("web"), remove("web")])
       await assert.rejects(guard.write({ ...command, isCopy: true }, options), /Permission denied/);
   });

@@ -25,17 +25,11 @@ describe("the web UI's intentions", () => {
     ["destination", "* * deny, web * allow, * db deny, api db allow", "* db deny, web * allow, * * deny"],
     ["destination", "web db allow eu, * db deny", "* db deny"],
     ["source", "web cart deny, web * allow", "web * allow"],
-    ["source", "web DB allow, * * deny", "* * deny"],
-    ["source", "web DB deny, web db allow", "web db allow, web DB deny"],
+    ["source", "web DB allow, * * deny", "web DB allow, * * deny"],
   ] as const;
   for (const [by, matched, expected] of matches)
     it(`orders for web → db the match by ${by}: ${matched}`, () =>
       assert.equal(textOf(applying(intention("web db"), listOf(matched), by)), expected));
-
-  it("takes L7 permissions for another spelling of the destination as a denial, as the agent does", () => {
-    const matched: Intention = { ...intention("web DB"), Action: "", Permissions: [{ Action: "allow" }] };
-    assert.deepEqual(applying(intention("web db"), [matched], "source").map(effectOf), ["deny"]);
-  });
 
   const deletions = [
     ["web db allow", "web * allow, * db deny, * * deny", "* db deny"],

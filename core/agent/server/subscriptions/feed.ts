@@ -114,7 +114,7 @@ export function latestOf(changes: readonly Change[], min: LogIndex = 0): LogInde
   return changes.reduce((latest, { index }) => Math.max(latest, index), min);
 }
 
-/** To Consul's agents, a name in another case is another instance. And a token may not see it. */
+/** To Consul's agents, a name in another case is another instance. */
 function hasSameNames(old: Change, fresh: Change | undefined): boolean {
   return fresh?.node === old.node && fresh.id === old.id && fresh.service === old.service;
 }

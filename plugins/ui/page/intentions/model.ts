@@ -1,5 +1,6 @@
 /** Intentions as the HTTP API shows them, and which of them decides a connection. */
 import type { Service, Upstream } from "../catalog/model.ts";
+import { sameName } from "../../../../core/types/names.ts";
 
 export type Action = "allow" | "deny";
 
@@ -51,27 +52,18 @@ export function effectOf({ Action, Permissions, JWT }: Intention): Effect {
 export const peerOf = ({ SourcePeer, SourceSamenessGroup }: Intention): string => SourcePeer || SourceSamenessGroup || "";
 
 export const isBetween = (one: Pair, other: Pair): boolean =>
-  one.SourceName === other.SourceName && one.DestinationName === other.DestinationName;
+  one.SourceName === other.SourceName && sameName(one.DestinationName, other.DestinationName);
 
 /**
  * The intentions that apply to a connection, the deciding one first. `matched` is the agent's match
- * for the end `by`. The agent has compared that end, by its own rules about case. For another
- * spelling of the destination, L7 permissions count as a denial.
+ * for the end `by`, which the agent has compared. Case matters only for a source.
  */
 export function applying(pair: Pair, matched: readonly Intention[], by: "source" | "destination"): Intention[] {
-  const isExact = (one: Intention) => one.DestinationName === pair.DestinationName;
-  const isRespelled = (one: Intention) => one.DestinationName.toLowerCase() === pair.DestinationName.toLowerCase();
   const covers = (one: Intention) =>
     by === "destination"
       ? one.SourceName === "*" || one.SourceName === pair.SourceName
-      : one.DestinationName === "*" || isExact(one) || (isRespelled(one) && effectOf(one) !== "allow");
-  return matched
-    .filter((one) => peerOf(one) === "" && covers(one))
-    .map(
-      (one): Intention =>
-        by === "source" && isRespelled(one) && !isExact(one) ? { ...one, Action: "deny", Permissions: [] } : one,
-    )
-    .sort((a, b) => b.Precedence - a.Precedence || Number(isExact(b)) - Number(isExact(a)));
+      : one.DestinationName === "*" || sameName(one.DestinationName, pair.DestinationName);
+  return matched.filter((one) => peerOf(one) === "" && covers(one)).sort((a, b) => b.Precedence - a.Precedence);
 }
 
 /**

@@ -32,7 +32,7 @@ const row = (id: string, action: "allow" | "deny") => ({
 function filled(): Rig {
   const rig = new Rig();
   rig.grant("web", "service:web:write");
-  rig.grant("upper", 'service "DB" { policy = "write" intentions = "write" }');
+  rig.grant("others", 'service_prefix "" { policy = "write" intentions = "write" } service "db" { policy = "deny" }');
   rig.apply(putIntention("a", "web => db"), putIntention("b", "api => web"));
   return rig;
 }
@@ -45,28 +45,34 @@ describe("intentions", () => {
     { kind: "intentionsReplace", destination: endOf(name), intentions: [putIntention("c", "web => db").intention] },
   ];
 
-  it("of db cannot be changed with the permission to DB", async () => {
+  it("of db cannot be changed or matched under the name DB by a token that is denied db", async () => {
     const rig = filled();
-    for (const command of byNames("db"))
-      await assert.rejects(rig.aclStore.write(command, { token: "upper" }), /Permission denied/);
-    const before = rig.catalog.evaluate({ kind: "intentions" });
-    for (const command of byNames("DB")) await rig.aclStore.write(command, { token: "upper" });
-    assert.deepEqual(rig.catalog.evaluate({ kind: "intentions" }), before);
-    await rig.aclStore.write(putIntention("c", "* => DB"), { token: "upper" });
-    assert.equal(idsIn(rig), "b,a,c");
+    for (const command of [...byNames("db"), ...byNames("DB")])
+      await assert.rejects(rig.aclStore.write(command, { token: "others" }), /Permission denied/);
+    await assert.rejects(rig.read("others", matchOf("DB")), /Permission denied/);
+  });
+
+  it("to db and to DB form one entry", () => {
+    const rig = filled();
+    rig.apply(putIntention("c", "api => DB"));
+    const { answer } = rig.catalog.evaluate<"configEntries">({ kind: "configEntries", entryKinds: ["service-intentions"] });
+    assert.equal(answer.map(({ entry }) => entry.Name.toLowerCase()).join(), "db,web");
+    rig.apply({ kind: "intentionsReplace", destination: endOf("Db"), intentions: [] });
+    assert.equal(idsIn(rig), "b");
   });
 
   for (const action of ["allow", "deny"] as const)
-    it(`to DB that ${action} ${action === "deny" ? "close" : "do not open"} db`, () => {
+    it(`to DB that ${action} decide for db`, () => {
       const rig = new Rig();
       const put = putIntention("a", "* => DB");
       rig.apply({ ...put, intention: { ...put.intention, action } });
       const ends = { source: endOf("web"), destination: endOf("db") };
       const defaultAction = action === "deny" ? "allow" : "deny";
-      assert.equal(rig.catalog.evaluate<"intentionCheck">({ kind: "intentionCheck", ...ends, defaultAction }).answer, false);
+      const { answer } = rig.catalog.evaluate<"intentionCheck">({ kind: "intentionCheck", ...ends, defaultAction });
+      assert.equal(answer, action === "allow");
       const match = { kind: "intentionMatch", side: "destination", ends: [ends.destination] } as const;
       const [matched = []] = rig.catalog.evaluate<"intentionMatch">(match).answer;
-      assert.equal(decidingFor(ends, matched)?.action, action === "deny" ? "deny" : undefined);
+      assert.equal(decidingFor(ends, matched)?.action, action);
     });
 
   it("wake the readers of db with a denial for DB", async () => {

@@ -25,9 +25,15 @@ interface Rights {
   readonly levels: Readonly<Record<string, string>>;
 }
 
-function levelOf({ levels, defaultPolicy }: Rights, kind: string, name: string): string {
-  let level = levels[`${kind}:${name}`];
-  for (let length = name.length; length >= 0; length--) level ??= levels[`${kind}_prefix:${name.slice(0, length)}`];
+function levelOf({ levels, defaultPolicy }: Rights, kind: string, given: string): string {
+  const folded = (text: string) => (kind === "key" ? text : text.toLowerCase());
+  const ruled = (subject: string) =>
+    ["deny", "write", "read"].find((one) =>
+      Object.entries(levels).some(([key, level]) => folded(key) === subject && level === one),
+    );
+  const name = folded(given);
+  let level = ruled(`${kind}:${name}`);
+  for (let length = name.length; length >= 0; length--) level ??= ruled(`${kind}_prefix:${name.slice(0, length)}`);
   return level ?? (defaultPolicy === "allow" ? "write" : "deny");
 }
 
@@ -83,11 +89,6 @@ function isVisible(rights: Rights, given: unknown): boolean {
     may("service", "service") &&
     may("service", "serviceName")
   );
-}
-
-/** A row may be shown by either spelling of its node, and a service's name without its node. */
-function spellingsOf({ node = "", service }: { readonly node?: string; readonly service?: string }): readonly string[] {
-  return service === undefined ? [node.toLowerCase(), node.replace("n2", "N2")] : [""];
 }
 
 function expected(rig: Rig, rights: Rights, query: Query): unknown {
@@ -184,8 +185,8 @@ describe("for random permissions and catalogs, the ACL layer", () => {
         const rig = rigWith(narrowed(given));
         const ask = (peer: Rig) =>
           Promise.all(lists.map((query) => peer.aclStore.read<QueryKind>(query, { consistency: "stale", token: "t" })));
-        const mayShow = (row?: object) =>
-          row !== undefined && spellingsOf(row).some((node) => isVisible(given, { ...row, node }));
+        // A service's name may be shown without its node.
+        const mayShow = (row?: object) => row !== undefined && isVisible(given, "service" in row ? { ...row, node: "" } : row);
         let before = await ask(rig.peer());
         for (const command of past) {
           const cursor = { index: rig.catalog.lastIndex };

@@ -64,7 +64,6 @@ describe("a registration right behind another write to its node", () => {
     checks: [checkFields("c", { serviceId: service })],
   });
   for (const [foreign, ahead, own] of [
-    ["spelling of the node", registration("OWN-1"), registration("own-1")],
     ["owner of the ID", registration("other", { id }), registration("own-2", { id })],
     ["service", registration("own-3", db), registration("own-3", web)],
     ["check", registration("own-4", withCheck("db")), registration("own-4", withCheck("web"))],

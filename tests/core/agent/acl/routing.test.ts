@@ -15,7 +15,7 @@ function filled(): Rig {
   const rig = new Rig();
   rig.apply(putQuery("q", { token: "secret" }), putQuery("unnamed", { name: "" }), putDefaults("web"), putDefaults("db"));
   rig.apply(putIntention("a", "web => db"), putIntention("b", "api => db"));
-  rig.grant("t", "query_prefix::read query:own:write service:web:write service:DB:write");
+  rig.grant("t", "query_prefix::read query:own:write service:web:write");
   rig.grant("all", "service_prefix::read");
   return rig;
 }

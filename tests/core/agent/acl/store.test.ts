@@ -86,6 +86,7 @@ describe("the ACL layer decides about a command:", () => {
     ["the removal of a foreign service", team, removal("db"), /service:write/],
     ["the removal of an unknown service", team, removal("zz"), /Unknown service 'zz'/],
     ["the removal of a node", "service:db:write", removal(), /node:write/],
+    ["a node in another case", "node_prefix::write node:n1:read", registration("N1"), /on "N1"/],
     ["a write if a hidden key exists", tree, txn(kvOp("get", "b/1"), kvOp("set", "a/2")), /key:read/],
     ["proxy defaults by the rule for the mesh", 'mesh = "write"', proxyDefaults, undefined],
     ["proxy defaults by an operator", 'operator = "write"', proxyDefaults, undefined],
@@ -113,7 +114,6 @@ describe("a registration of the caller's own names enters the log once, and then
   const state = (rig: Rig) => rig.catalog.evaluate({ kind: "nodeDump" });
   for (const [title, rules, command, denial] of [
     ["a node with another's ID", "node:n2:write", registration("n2", { id }), /'node:write'$/],
-    ["a node in another case", "node:N1:write node:n1:read", registration("N1"), /on "n1"/],
     ["a service in place of another's", "node:n1:write service:web:write", inPlaceOfDb, /'service:write'$/],
   ] as const) {
     it(`${title} is denied, and changes no row and no index`, async () => {

@@ -323,3 +323,25 @@ describe("a sidecar", () => {
     assert.deepEqual(portsOf("a"), [9]);
   });
 });
+
+describe("a service of a file", () => {
+  for (const id of ["db", "DB"])
+    it(`replaces the service ${id} of another name from the API, without its checks`, async () => {
+      let services: readonly ServiceDefinition[] = [];
+      const config = () => ({ services, acl: { isEnabled: true } as AgentConfig["acl"] });
+      const { state, registrations } = registrationsOver(new VirtualClock(), undefined, config);
+      await registrations.registerService({ ...web, id });
+      services = [serviceDefinition({ name: "db" })];
+      await registrations.reloadAll();
+      assert.deepEqual([[...state.services.keys()], [...state.checks.keys()]], [["db"], []]);
+    });
+
+  it("takes a sidecar from the API with it when it goes", async () => {
+    let services: readonly ServiceDefinition[] = [];
+    const ports = { sidecarMin: 21_000, sidecarMax: 21_255 } as AgentConfig["ports"];
+    const { state, registrations } = registrationsOver(new VirtualClock(), undefined, () => ({ services, ports }));
+    await registrations.registerService({ ...web, sidecar: serviceDefinition({ name: "" }) });
+    for (services of [[web], []]) await registrations.reloadAll();
+    assert.deepEqual([...state.services.keys()], []);
+  });
+});

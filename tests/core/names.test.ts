@@ -1,0 +1,16 @@
+import { foldedName, NameMap, sameName } from "../../core/types/names.ts";
+import { assert, describe, it } from "../support/harness.ts";
+
+describe("equal names", () => {
+  it("are those with the same lower case in Go", () => {
+    assert.deepEqual(["Web-1", "\u212aafka", "İD", "ΑΣ", "a\ud800"].map(foldedName), ["web-1", "kafka", "id", "ασ", "a\ufffd"]);
+    assert.equal(sameName("ß", "ss"), false);
+  });
+
+  it("are one key of a map, which has the latest spelling", () => {
+    const map = new NameMap([["key", 1]]);
+    map.set("\u212aey", 2);
+    assert.deepEqual([[...map], map.get("KEY"), map.spellingOf("key")], [[["\u212aey", 2]], 2, "\u212aey"]);
+    assert.deepEqual([map.delete("Key"), map.size, map.spellingOf("key")], [true, 0, "key"]);
+  });
+});
