@@ -14,15 +14,15 @@
  *
  * Each service and check is sent and removed with its own token. The agent token reads the catalog,
  * sends the node and removes entries that it does not have locally. A denied write is tried again
- * after the next comparison. The agent token also reports a failing check whose own token is
- * denied, because tokens expire.
+ * after the next comparison. Because tokens expire, the agent token also reports a failure or a
+ * removal whose own token is denied, but only for that registration's own row (row-owners.ts).
  *
  * A request that has changed something waits in `sent` until the catalog has it (sync-waiters.ts).
  */
 import type { AgentTokensApi } from "../../api/acl.ts";
 import type { ClusterApi } from "../../api/cluster.ts";
 import type { StoreApi } from "../../api/store.ts";
-import { maintenanceIdOf } from "../../catalog/model/check-ids.ts";
+import { maintenanceIdOf, serfHealth } from "../../catalog/model/check-ids.ts";
 import type { Command } from "../../catalog/model/commands.ts";
 import type { CheckRecord, Locality, NodeRecord, ServiceFields, ServiceRecord } from "../../catalog/model/records.ts";
 import { sizeOf } from "../../catalog/model/size.ts";
@@ -36,7 +36,9 @@ import { AgentError, failedWith, messageOf, noKnownServers, rejected } from "../
 import type { Millis } from "../../types/ids.ts";
 import { sameData } from "../../types/same.ts";
 import { checkKey, type LocalState, serviceKey } from "./local.ts";
+import { RowOwners } from "./row-owners.ts";
 import { SyncWaiters } from "./sync-waiters.ts";
+import { NameMap, sameName } from "../../types/names.ts";
 
 const fullSyncInterval: Millis = 60_000;
 const retryInterval: Millis = 15_000;
@@ -97,6 +99,9 @@ export class AntiEntropy {
   readonly #options: AntiEntropyOptions;
   readonly #state: LocalState;
   readonly #waiters: SyncWaiters;
+  readonly #owners = new RowOwners();
+  /** The read with which this round has brought `#owners` up to date. */
+  #ownersRead: Promise<unknown> | undefined;
   #nodeInSync = false;
   /** The services that this round has sent. The catalog has them, even if they changed again. */
   readonly #sentServices = new Set<string>();
@@ -214,6 +219,7 @@ export class AntiEntropy {
       if (full) this.#hasNews = false;
       this.#wantsFull = false;
       this.#wantsChanges = false;
+      this.#ownersRead = undefined;
       try {
         if (full) await this.#compare();
         await this.#push();
@@ -276,26 +282,33 @@ export class AntiEntropy {
     // Removals stay pending even if the answer lacks their subject, because ACLs may have hidden
     // it.
     const { removedServices, removedChecks } = this.#state;
-    const remoteServices = new Map(remote.services.map((service) => [service.id, service]));
+    const remoteServices = new NameMap(remote.services.map((service) => [service.id, service]));
+    // A registration that was denied must not keep another's row from being removed as unknown.
+    for (const id of remoteServices.keys()) {
+      const entry = this.#state.services.get(id);
+      const isUnknown = entry === undefined || (entry.inSync && this.#owners.ownerOfService(entry.service) === "other");
+      if (isUnknown && !sameName(id, "consul")) removedServices.set(id, removedServices.get(id));
+    }
     for (const [id, { service }] of this.#state.services) {
-      const theirs = remoteServices.get(id);
+      const found = remoteServices.get(id);
+      const theirs = found && sameName(found.service, service.service) ? found : undefined;
       if (theirs !== undefined && service.enableTagOverride && !sameData(theirs.tags, service.tags))
         this.#state.adoptTags(id, theirs.tags);
       const ours = this.#state.services.get(id)?.service ?? service;
       this.#state.markService(id, theirs !== undefined && sameService(theirs, ours, this.#accepted.has(ours)));
     }
-    for (const id of remoteServices.keys())
-      if (id !== "consul" && !this.#state.services.has(id)) removedServices.set(id, removedServices.get(id));
 
-    const remoteChecks = new Map(remote.checks.map((check) => [check.checkId, check]));
+    const remoteChecks = new NameMap(remote.checks.map((check) => [check.checkId, check]));
+    for (const [id, { serviceId }] of remoteChecks) {
+      const entry = this.#state.checks.get(id);
+      const isUnknown = entry === undefined || (entry.inSync && !sameName(entry.check.serviceId, serviceId));
+      if (sameName(id, serfHealth))
+        this.#options.logger.log("debug", "Skipping remote check since it is managed automatically", { check: id });
+      else if (isUnknown && !sameName(serviceId, "consul")) removedChecks.set(id, removedChecks.get(id));
+    }
     for (const [id, entry] of this.#state.checks) {
       const theirs = remoteChecks.get(id);
       this.#state.markCheck(id, theirs !== undefined && sameCheck(theirs, entry, this.#state.deferredOutputs.has(id)));
-    }
-    for (const [id, check] of remoteChecks) {
-      if (id === "serfHealth")
-        this.#options.logger.log("debug", "Skipping remote check since it is managed automatically", { check: id });
-      else if (!this.#state.checks.has(id) && check.serviceId !== "consul") removedChecks.set(id, removedChecks.get(id));
     }
   }
 
@@ -325,7 +338,11 @@ export class AntiEntropy {
       gone.add(id);
     });
     // The catalog removes checks with their service, whose token could not name them afterwards.
-    for (const [id, entry] of removedChecks) if (gone.has(entry?.check.serviceId)) removedChecks.delete(id);
+    for (const [id, entry] of removedChecks) {
+      if (!gone.has(entry?.check.serviceId)) continue;
+      removedChecks.delete(id);
+      this.#owners.forget("check", id);
+    }
     await this.#forEach([...removedChecks.keys()], async (id) => {
       if (removedChecks.has(id)) await attempt(() => this.#remove("check", id));
     });
@@ -366,18 +383,31 @@ export class AntiEntropy {
     const removed = isService ? this.#state.removedServices : this.#state.removedChecks;
     const subject = { serviceId: isService ? id : undefined, checkId: isService ? undefined : id };
     const { latest } = this.#waiters;
-    let denial: Denial;
-    // The token may have ended with its service.
-    for (const token of new Set([this.#tokenOf(removed.get(id)), this.#tokenOf(undefined)])) {
-      denial = await this.#write({ kind: "deregister", node: node().node, ...subject, now: clock.wall() }, token).catch(
-        (error: unknown) => (alreadyGone.test(messageOf(error)) ? undefined : Promise.reject(error)),
+    const removeWith = (token: string): Promise<Denial> =>
+      this.#write({ kind: "deregister", node: node().node, ...subject, now: clock.wall() }, token).catch((error: unknown) =>
+        alreadyGone.test(messageOf(error)) ? undefined : Promise.reject(error),
       );
-      if (denial === undefined) break;
-    }
+    const entry = removed.get(id);
+    const [token, agentToken] = [this.#tokenOf(entry), this.#tokenOf(undefined)];
+    let denial = await removeWith(token);
+    // The token may have ended with its service.
+    if (denial !== undefined && entry !== undefined && token !== agentToken && (await this.#ownerOf(entry)) === "same")
+      denial = await removeWith(agentToken);
     removed.delete(id);
+    if (denial === undefined || !(isService ? this.#state.services : this.#state.checks).has(id)) this.#owners.forget(kind, id);
+    // The catalog removes checks with their service, also those of a new service with its ID.
+    if (isService)
+      for (const { check } of this.#state.checksOf(this.#state.serviceId(id))) this.#state.markCheck(check.checkId, false);
     this.#waiters.release(latest, [isService ? serviceKey(id) : checkKey(id)]);
     const denied = `${isService ? "Service" : "Check"} deregistration`;
     this.#report(denial, { done: `Deregistered ${kind}`, denied }, { [kind]: id });
+  }
+
+  /** Returns the owner of the row with a denied registration's ID, which may have changed. */
+  async #ownerOf(entry: LocalService | LocalCheck): Promise<"same" | "other" | "unknown"> {
+    this.#ownersRead ??= this.#remote();
+    await this.#ownersRead;
+    return "check" in entry ? this.#owners.ownerOfCheck(entry.check) : this.#owners.ownerOfService(entry.service);
   }
 
   #tokenOf(entry: LocalService | LocalCheck | undefined): string {
@@ -487,15 +517,17 @@ export class AntiEntropy {
     const isSentWith = async (token: string): Promise<boolean> =>
       token !== denied && (await this.#register(undefined, [entry], token)) === undefined;
     try {
-      if (service !== undefined && (await isSentWith(this.#tokenOf(service))))
+      if (service !== undefined && (await this.#ownerOf(service)) !== "same") return;
+      const owner = await this.#ownerOf(entry);
+      if (service !== undefined && owner !== "other" && (await isSentWith(this.#tokenOf(service))))
         return logger.log("info", "Synced check with the token of its service", { check: checkId });
       if (status === "passing") return;
       // After a restart every check is critical until it has run, and could not be made passing
       // again.
       if (this.#state.untestedChecks.has(checkId)) return this.#state.markCheck(checkId, false);
-      if (await isSentWith(agentToken))
+      if (owner === "same" && (await isSentWith(agentToken)))
         return logger.log("warn", `Synced a failing check with another token; ${remedy}`, { check: checkId });
-      if (status !== "critical" || serviceId === "") return;
+      if (status !== "critical" || service === undefined) return;
       const removal = { kind: "deregister", node: node().node, serviceId, checkId: undefined, now: clock.wall() } as const;
       if ((await this.#write(removal, agentToken)) === undefined)
         logger.log("warn", `Removed a critical service from the catalog; ${remedy}`, { service: serviceId });
@@ -519,8 +551,13 @@ export class AntiEntropy {
       now: this.#options.clock.wall(),
     };
     const denial = await this.#write(command, token);
-    if (denial === undefined) this.#nodeInSync = true;
-    return denial;
+    if (denial !== undefined) return denial;
+    this.#nodeInSync = true;
+    this.#owners.note(
+      service ? [service] : [],
+      checks.map(({ check }) => check),
+    );
+    return undefined;
   }
 
   /** Returns the factor for intervals. It is above 1 in a large cluster. */
@@ -535,6 +572,7 @@ export class AntiEntropy {
     const services = await store.read<"nodeServices">({ kind: "nodeServices", node: name }, options);
     const checks = await store.read<"nodeChecks">({ kind: "nodeChecks", node: name }, options);
     const mine = services.answer?.node.node === name ? services.answer : undefined;
+    this.#owners.note(services.answer?.services ?? [], checks.answer);
     return { node: mine?.node, services: mine?.services ?? [], checks: checks.answer };
   }
 
@@ -603,6 +641,7 @@ function isPartOf(part: unknown, whole: unknown): boolean {
 function sameCheck(theirs: CheckRecord, ours: LocalCheck, outputMayDiffer: boolean): boolean {
   const { check } = ours;
   return (
+    theirs.checkId === check.checkId &&
     theirs.name === check.name &&
     theirs.status === check.status &&
     theirs.notes === check.notes &&

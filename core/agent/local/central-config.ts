@@ -122,7 +122,8 @@ export class CentralConfig implements ServiceDefaults {
   #questionOf(service: ServiceFields, registrant: RegistrationSource): Question {
     const { tokens } = this.#options;
     const query = { kind: "serviceConfig", ...requestOf(defaultsNameOf(service), this.#registered(service)) } as const;
-    return { query, token: tokenOf(registrant, tokens) || tokens.get("agent") };
+    // A caller of the API chooses the names in the query, so the agent token does not ask for it.
+    return { query, token: tokenOf(registrant, tokens) || (registrant.isFromFile ? tokens.get("agent") : "") };
   }
 
   #follow(id: string, { query, token }: Question): () => void {

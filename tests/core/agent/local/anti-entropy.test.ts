@@ -422,6 +422,23 @@ describe("anti-entropy, after the token of a service has ended,", () => {
     assert.equal(catalog.services.has("web"), false);
   });
 
+  it("neither fails nor removes a row that another service has taken meanwhile", async () => {
+    const { state, catalog, statusAfter } = await ended();
+    catalog.services.set("web", { ...service("db"), id: "web", node: "n1", createIndex: 1, modifyIndex: 1 });
+    assert.equal(await statusAfter("critical"), "passing");
+    state.removeService("web");
+    await settle();
+    assert.equal(catalog.services.get("web")?.service, "db");
+  });
+
+  it("does not let a denied registration keep the row of a removed service in the catalog", async () => {
+    const { state, catalog, clock } = await ended();
+    state.removeService("web");
+    state.setService({ ...service("other"), id: "web" }, "ended");
+    await clock.advance(200_000);
+    assert.notEqual(catalog.services.get("web")?.service, "web");
+  });
+
   it("lets a check recover once its service has a valid token again", async () => {
     const { state, catalog, clock, statusAfter } = await ended(
       (command, token) => token === "new" || (token === "agent" && !JSON.stringify(command).includes('"passing"')),

@@ -1,0 +1,89 @@
+/** A caller must not make an agent use a stronger token on a row that the caller may not write. */
+import { aclConfig, managementSecret, tokenWith } from "../../support/acl.ts";
+import { createAgent } from "../../support/embedded.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+
+const check = { TTL: "1h", Status: "passing" };
+
+async function withAgent(act: (rig: Awaited<ReturnType<typeof start>>) => Promise<void>): Promise<void> {
+  const rig = await start();
+  await act(rig).finally(() => rig.agent.stop());
+}
+
+/** An agent with the service "kv" of its own, and "far", which only the catalog has on its node. */
+async function start() {
+  const agent = await createAgent({ config: { ...aclConfig, node_name: "n1" } });
+  const send = (token: string, method: string, path: string, body?: object) =>
+    agent.fetch(`/v1/${path}`, { method, headers: { "X-Consul-Token": token }, body: JSON.stringify(body) });
+  const put = async (token: string, path: string, body?: object) => (await send(token, "PUT", path, body)).status;
+  const get = async (path: string) => (await send(managementSecret, "GET", path)).text();
+  const web = await tokenWith(agent.fetch, 'service_prefix "web" { policy = "write" }');
+  const kv = { Name: "kv", Check: check, Connect: { SidecarService: { Check: check } } };
+  assert.equal(await put(managementSecret, "agent/service/register", kv), 200);
+  const far = {
+    Node: "n1",
+    SkipNodeUpdate: true,
+    Service: { ID: "far-sidecar-proxy", Service: "far" },
+    Check: { CheckID: "far", Name: "far", ServiceID: "far-sidecar-proxy", Status: "passing" },
+  };
+  assert.equal(await put(managementSecret, "catalog/register", far), 200);
+  const rows = () => Promise.all(["kv", "kv-sidecar-proxy", "far", "consul"].map((name) => get(`health/service/${name}`)));
+  return { agent, put, get, web, rows };
+}
+
+describe("the token of a service, at an agent,", () => {
+  const ids = ["kv", "KV", "\u212av", "KV-sidecar-proxy", "far", "FAR-sidecar-proxy", "Consul", "SERVICE:kv", "serfhealth"];
+
+  it("changes no row of another service, whichever ID it gives to whichever kind of registration", () =>
+    withAgent(async ({ put, web, rows }) => {
+      const before = await rows();
+      const failing = { TTL: "1h", Status: "critical" };
+      for (const ID of [...ids, "_SERVICE_MAINTENANCE:kv"]) {
+        const path = encodeURIComponent(ID);
+        const requests: readonly (readonly [path: string, body?: object])[] = [
+          ["service/register", { ID, Name: "web", Check: check }],
+          [`check/fail/service:${path}`],
+          [`service/maintenance/${path}?enable=true`],
+          [`service/deregister/${path}`],
+          ["service/register", { ID, Name: "web", Connect: { SidecarService: { Check: failing } } }],
+          [`service/deregister/${path}`],
+          ["service/register", { Name: "web", Check: { ...check, CheckID: ID } }],
+          ["check/register", { ID, Name: "far", ServiceID: "web", ...failing }],
+          [`check/fail/${path}`],
+          [`check/deregister/${path}`],
+          ["check/register", { Name: "down", ServiceID: ID, ...failing }],
+        ];
+        for (const [route, body] of requests) {
+          await put(web, `agent/${route}`, body);
+          assert.deepEqual(await rows(), before, `${ID}: ${route} ${JSON.stringify(body)}`);
+        }
+      }
+    }));
+
+  it("cannot alias a local service that it may not read", () =>
+    withAgent(async ({ put, web }) => {
+      assert.equal(await put(web, "agent/service/register", { Name: "web", Check: { AliasService: "KV" } }), 403);
+      assert.equal(await put(web, "agent/service/register", { Name: "web" }), 200);
+      assert.equal(await put(web, "agent/check/register", { Name: "a", ServiceID: "web", AliasService: "kv" }), 403);
+    }));
+
+  it("loses its checks when the ID passes to another service", () =>
+    withAgent(async ({ put, get, web }) => {
+      await put(web, "agent/service/register", { ID: "db", Name: "web", Check: { ...check, CheckID: "planted" } });
+      assert.match(await get("health/node/n1"), /planted/);
+      await put(managementSecret, "agent/service/register", { ID: "db", Name: "db" });
+      assert.doesNotMatch(await get("agent/checks"), /planted/);
+      assert.doesNotMatch(await get("health/node/n1"), /planted/);
+    }));
+
+  it("updates and removes its own service under an ID in any case", () =>
+    withAgent(async ({ put, get, web }) => {
+      await put(web, "agent/service/register", { ID: "Web", Name: "web", Port: 1, Check: check });
+      await put(web, "agent/service/register", { ID: "WEB", Name: "web", Port: 2, Check: check });
+      assert.equal(await put(web, "agent/check/warn/service:web"), 200);
+      const [{ Service, Checks }, ...others] = JSON.parse(await get("health/service/web"));
+      assert.deepEqual([Service.ID, Service.Port, Checks.at(-1).Status, others], ["Web", 2, "warning", []]);
+      assert.equal(await put(web, "agent/service/deregister/web"), 200);
+      assert.deepEqual(JSON.parse(await get("health/service/web")), []);
+    }));
+});
