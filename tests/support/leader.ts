@@ -40,11 +40,11 @@ export function createLeader({ clock, catalog, write, members = () => [], announ
     clock,
     catalog,
     logger: silent,
-    config: { datacenter: "dc1", nodeName: "s1" },
+    config: { datacenter: "dc1", nodeName: "s1", acl: { isEnabled: false } },
     currentConfig: () => ({ autopilot: settings, retention: defaultRetention }),
     raft: { write, lastTerm: 1 },
     members: { members, announceLeader, announceRestore: () => {} },
-    identities: { objection: () => undefined },
+    identities: { objection: () => undefined, isServer: () => true },
   };
   const sessions = new Sessions(given);
   return {

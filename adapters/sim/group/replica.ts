@@ -56,7 +56,7 @@ const idle = { start() {}, look() {}, stop() {}, onLeaving() {} };
 /** The leader routines without gossip: the simulator itself changes the members of the group. */
 const withoutGossip = {
   members: { members: () => [], announceLeader() {}, announceRestore() {} },
-  identities: { objection: () => undefined },
+  identities: { objection: () => undefined, isServer: () => true },
   autopilot: idle,
   health: idle,
 };
@@ -64,7 +64,10 @@ const withoutGossip = {
 /** Memories are short, so that readers fall behind. Each leader brings other limits. */
 function configOf({ id, number }: ReplicaOptions) {
   const retention = { ...defaultRetention, changesMax: 4 * number, versionsMax: 1 + number, isOnByDefault: true as const };
-  return { config: { datacenter: "dc1", nodeName: id }, currentConfig: () => ({ autopilot: autopilotSettings, retention }) };
+  return {
+    config: { datacenter: "dc1", nodeName: id, acl: { isEnabled: false } },
+    currentConfig: () => ({ autopilot: autopilotSettings, retention }),
+  };
 }
 
 export interface ReplicaOptions {

@@ -21,6 +21,7 @@ import { hasReplicaTag, serverOf } from "../members/servers.ts";
 import { lonelyMember } from "../members/tags.ts";
 import { isOutOfReach } from "./autopilot.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
+import { sameName } from "../../types/names.ts";
 
 export interface IdentitiesOptions {
   readonly clock: Clock;
@@ -67,8 +68,12 @@ export class Identities {
     const { catalog, config } = this.#options;
     const id = member.tags["id"] ?? "";
     const isAlive = member.status === "alive" && !reaped;
-    const holder = this.#answering(catalog.nodeNamed(member.name)?.id ?? "");
-    if (holder?.node.toLowerCase() === member.name.toLowerCase()) {
+    const named = catalog.nodeNamed(member.name);
+    // Gossip has two members where the catalog has one node.
+    if (isAlive && named !== undefined && named.node !== member.name && this.#aliveInGossip(named) !== undefined)
+      return `the live node ${named.node} has this name in another case`;
+    const holder = this.#answering(named?.id ?? "");
+    if (holder !== undefined && sameName(holder.node, member.name)) {
       const claimed = serverOf(member, config.datacenter)?.address;
       if (!isAlive || id !== holder.id || claimed === undefined || formatAddress(claimed) !== formatAddress(holder.at))
         return `the server ${holder.node} still answers at ${formatAddress(holder.at)}`;
@@ -76,6 +81,20 @@ export class Identities {
         return `the server ${holder.node} reports another value of read_replica`;
     }
     return isAlive ? this.#conflict({ id, node: member.name, address: member.address }) : undefined;
+  }
+
+  /** True for this server, and for one whose connection confirms what the member's tags say. */
+  isServer(member: Member): boolean {
+    const { config, members, nodeId, peers } = this.#options;
+    const { id = "", port, role } = member.tags;
+    if (role !== "consul") return false;
+    if (id === nodeId) {
+      const self = members.self();
+      return member.name === config.nodeName && member.address === self.address && port === self.tags["port"];
+    }
+    const at = peers.isConnected(id) ? peers.addressOf(id) : undefined;
+    const name = peers.reportOf(id)?.name ?? member.name;
+    return at !== undefined && isSameHost(at.host, member.address) && String(at.port) === port && name === member.name;
   }
 
   /** Returns the reason why a command would take the identity of a live node, or undefined. */
@@ -155,7 +174,7 @@ function fits(claim: Claim, holder: Claim): boolean {
   return claim.node === holder.node && (claim.address === "" || isSameHost(claim.address, holder.address));
 }
 
-function isSameHost(one: string, other: string): boolean {
+export function isSameHost(one: string, other: string): boolean {
   if (one === other) return true;
   const [left, right] = [parseIp(one), parseIp(other)];
   return left !== undefined && right !== undefined && formatIp(left) === formatIp(right);

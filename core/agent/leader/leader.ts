@@ -31,7 +31,6 @@ import type { Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
 import type { Autopilot } from "./autopilot.ts";
 import type { HealthWatch } from "./health.ts";
-import type { Identities } from "./identities.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
 import { LockDelayTimers } from "./lock-delays.ts";
 import { Reconciliation, type ReconciliationOptions } from "./reconcile.ts";
@@ -52,12 +51,12 @@ export interface LeaderOptions {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly alarms?: Alarms | undefined;
-  readonly config: Pick<AgentConfig, "datacenter" | "nodeName"> & { readonly snapshotCopy?: boolean };
+  readonly config: ReconciliationOptions["config"] & { readonly snapshotCopy?: boolean };
   readonly currentConfig: () => Pick<AgentConfig, "autopilot" | "retention">;
   readonly catalog: Catalog;
   readonly raft: Pick<LeaderRaft, "write" | "lastTerm">;
   readonly members: Pick<Members, "members" | "announceLeader" | "announceRestore">;
-  readonly identities: Pick<Identities, "objection">;
+  readonly identities: ReconciliationOptions["identities"];
   /** Those of the plugins, which are set up after this object is made. */
   readonly routines: () => readonly LeaderRoutine[];
   readonly sessions: Sessions;

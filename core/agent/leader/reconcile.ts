@@ -9,7 +9,10 @@
  * If a member changes in the meantime, only its latest state is kept. (Consul 1.8,
  * agent/consul/leader.go)
  *
- * News to which identities.ts objects waits until the objection ends, or newer news replaces it.
+ * The leader writes without ACLs, and any holder of the gossip key can claim any name, address and
+ * tag. So it leaves external nodes alone, moves no services to another address, and believes the
+ * role of a server only from that server's connection. News to which this file or identities.ts
+ * objects waits until the objection ends, or newer news replaces it.
  */
 import type { Member } from "../../api/cluster.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
@@ -22,8 +25,9 @@ import type { Millis } from "../../types/ids.ts";
 import type { Members } from "../members/members.ts";
 import { hasReplicaTag, isAgent } from "../members/servers.ts";
 import { lonelyMember } from "../members/tags.ts";
-import type { Identities } from "./identities.ts";
+import { type Identities, isSameHost } from "./identities.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
+import { foldedName } from "../../types/names.ts";
 
 const interval: Millis = 60_000;
 /** The time to the next pass if gossip did not know all nodes. They have this long to come back. */
@@ -31,18 +35,22 @@ const unknownInterval: Millis = 10_000;
 /** How often postponed news is looked at again. Beyond so many members, it waits for a pass. */
 const postponedInterval: Millis = 1000;
 const postponedMax = 256;
+/** Not logged, because gossip tells of every new server before it is connected. */
+const unconfirmedServer = "no connection confirms that it is a server";
 /** The ID of the check that the leader keeps for each member. */
 const serfHealthId = "serfHealth";
+/** Every agent, also Consul's, registers its node with this key in its metadata. */
+const agentMetaKey = "consul-network-segment";
 
 export interface ReconciliationOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  readonly config: Pick<AgentConfig, "datacenter" | "nodeName">;
+  readonly config: Pick<AgentConfig, "datacenter" | "nodeName"> & { readonly acl: Pick<AgentConfig["acl"], "isEnabled"> };
   readonly catalog: Catalog;
   readonly raft: Pick<LeaderRaft, "write">;
   readonly members: Pick<Members, "members">;
-  readonly identities: Pick<Identities, "objection">;
+  readonly identities: Pick<Identities, "objection" | "isServer">;
   readonly initialRestore: { readonly awaitsMembers: boolean };
 }
 
@@ -163,11 +171,11 @@ export class Reconciliation {
    */
   async #forgetUnknown(members: readonly Member[], overtaken: ReadonlySet<string>, turns: Turns): Promise<void> {
     if (!this.#leading) return;
-    const known = new Set(members.map(({ name }) => name.toLowerCase()));
+    const known = new Set(members.map(({ name }) => foldedName(name)));
     const unknownBefore = this.#unknown;
     const unknown: string[] = [];
     for (const check of this.#options.catalog.checksWithId(serfHealthId)) {
-      if (check?.checkId === serfHealthId && !known.has(check.node.toLowerCase())) unknown.push(check.node);
+      if (check?.checkId === serfHealthId && !known.has(foldedName(check.node))) unknown.push(check.node);
       if (turns.over) await turns.next();
       if (!this.#leading) return;
     }
@@ -187,62 +195,63 @@ export class Reconciliation {
       logger.log("warn", "skipping reconcile of node", { member: member.name });
       return;
     }
-    if (this.#postpone({ member, reaped })) return;
-    if (reaped) return this.#deregister(member.name, "reaped");
-    switch (member.status) {
-      case "alive":
-        return this.#markAlive(member);
-      case "failed":
-        return this.#markFailed(member);
-      case "left":
-        return this.#deregister(member.name, "left");
-      default:
-        return;
-    }
+    const news = { member, reaped };
+    // Older news must not come back during the write, and replace this.
+    this.#postponed.get(member.name)?.timer.cancel();
+    const objection = this.#options.identities.objection(member, reaped) ?? (await this.#follow(news));
+    this.#postpone(news, objection);
   }
 
-  /** Returns true if the news must wait. */
-  #postpone(news: News): boolean {
-    const { clock, identities, logger } = this.#options;
+  /** Returns the reason why all or a part of the news must wait, or undefined. */
+  async #follow({ member, reaped }: News): Promise<string | undefined> {
+    if (reaped || member.status === "left") await this.#deregister(member.name, reaped ? "reaped" : "left");
+    else if (member.status === "failed") await this.#markFailed(member);
+    else if (member.status === "alive") return this.#markAlive(member);
+    return undefined;
+  }
+
+  /** Looks at the news again later if there is an objection. */
+  #postpone(news: News, objection: string | undefined): void {
+    const { clock, logger } = this.#options;
     const { name, address, status } = news.member;
     const before = this.#postponed.get(name);
-    before?.timer.cancel();
     this.#postponed.delete(name);
-    const objection = identities.objection(news.member, news.reaped);
-    if (objection === undefined) return false;
-    if (objection !== before?.objection && name !== this.#options.config.nodeName)
+    if (objection === undefined) return;
+    if (objection !== before?.objection && objection !== unconfirmedServer && name !== this.#options.config.nodeName)
       logger.log("warn", "not following gossip about a member", { member: name, address, status, reason: objection });
     if (this.#leading && this.#postponed.size < postponedMax) {
       const timer = clock.after(postponedInterval, () => void this.#logFailure(name, this.#inTurn(news)));
       this.#postponed.set(name, { objection, timer });
     }
-    return true;
   }
 
-  async #markAlive(member: Member): Promise<void> {
-    const { catalog, logger } = this.#options;
-    const known = catalog.evaluate({ kind: "nodeServices", node: member.name }).answer;
-    const node = known?.node.node === member.name ? known : undefined;
-    const service = consulService(member);
+  /** Returns the reason why all or a part of the news must wait, or undefined. */
+  async #markAlive(member: Member): Promise<string | undefined> {
+    const { catalog, config, identities, logger } = this.#options;
+    const node = catalog.nodeNamed(member.name);
+    // A registration with a known ID removes the node that has it.
+    for (const other of [node, idOf(member) === "" ? undefined : catalog.nodeWithId(idOf(member))])
+      if (other !== undefined && !this.#isOfAgent(other))
+        return `its name or ID is that of the external node ${other.node}. An agent takes that over with its agent token`;
+    const services = (node && catalog.evaluate({ kind: "nodeServices", node: node.node }).answer?.services) ?? [];
     const health = this.#healthOf(member.name);
-    const isSame = node?.node.id === idOf(member) && node.node.address === member.address;
-    const registered =
-      service === undefined ||
-      node?.services.some(
-        (entry) =>
-          entry.id === "consul" &&
-          entry.port === service.port &&
-          ["version", "non_voter"].every((key) => entry.meta?.[key] === service.meta?.[key]),
-      );
-    if (isSame && registered === true && health === "passing") return;
-    logger.log("info", "member joined, marking health alive", { member: member.name });
     // Another agent may have the name now, and gossip knows only one of them. The catalog takes the
     // name of a healthy node away only if that node has no ID. (In Consul 1.8, an agent that was
     // replaced at once is refused forever.)
-    const isTaken = node !== undefined && node.node.id !== "" && node.node.id !== idOf(member);
-    if (isTaken && health === "passing")
-      await this.#register({ ...member, tags: { ...member.tags, id: "" } }, undefined, serfHealth("passing"), node.node);
-    await this.#register(member, service, serfHealth("passing"), isSame ? undefined : node?.node);
+    const isTaken = node !== undefined && node.id !== "" && node.id !== idOf(member) && health === "passing";
+    const isServer = identities.isServer(member);
+    if (config.acl.isEnabled && !isServer && services.length > 0 && !isSameHost(node?.address ?? "", member.address)) {
+      if (isTaken) await this.#register(member, undefined, serfHealth("critical"));
+      return "its node has services at another address. The agent moves them with its agent token";
+    }
+    const service = isServer ? consulService(member) : undefined;
+    const isSame = node?.node === member.name && node.id === idOf(member) && node.address === member.address;
+    if (!isSame || health !== "passing" || (service !== undefined && !services.some((entry) => describes(entry, service)))) {
+      logger.log("info", "member joined, marking health alive", { member: member.name });
+      if (isTaken) await this.#register({ ...member, tags: { ...member.tags, id: "" } }, undefined, serfHealth("passing"), node);
+      await this.#register(member, service, serfHealth("passing"), isSame ? undefined : node);
+    }
+    return member.tags["role"] === "consul" && !isServer ? unconfirmedServer : undefined;
   }
 
   async #markFailed(member: Member): Promise<void> {
@@ -262,8 +271,18 @@ export class Reconciliation {
     await raft.write({ kind: "deregister", node: name, serviceId: undefined, checkId: undefined, now: clock.wall() });
   }
 
-  #isKnown(node: string): boolean {
-    return this.#options.catalog.evaluate({ kind: "nodeServices", node }).answer?.node.node === node;
+  /** Whether a member has a node. To gossip, a name in another case is another member. */
+  #isKnown(name: string): boolean {
+    const node = this.#options.catalog.nodeNamed(name);
+    return node?.node === name && this.#isOfAgent(node);
+  }
+
+  /**
+   * False for an external node. An agent may register its node before the leader hears of it. An
+   * equal ID proves nothing, because it is no secret.
+   */
+  #isOfAgent({ node, id, meta }: NodeRecord): boolean {
+    return this.#healthOf(node) !== undefined || (id !== "" && meta?.[agentMetaKey] !== undefined);
   }
 
   #healthOf(node: string): string | undefined {
@@ -313,9 +332,13 @@ function serfHealth(status: CheckStatus): CheckFields {
   };
 }
 
-/** Returns the service `consul` for a server, and undefined for a client. */
-function consulService(member: Member): ServiceFields | undefined {
-  if (member.tags["role"] !== "consul") return undefined;
+function describes(entry: ServiceFields, consul: ServiceFields): boolean {
+  const hasMeta = ["version", "non_voter"].every((key) => entry.meta?.[key] === consul.meta?.[key]);
+  return entry.id === consul.id && entry.port === consul.port && hasMeta;
+}
+
+/** Returns the service `consul` of a server. */
+function consulService(member: Member): ServiceFields {
   return {
     kind: "",
     id: "consul",

@@ -4,7 +4,7 @@ import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../../core/catalog/model/commands.ts";
 import type { Member } from "../../../../core/api/cluster.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
-import { registration } from "../../../support/registration.ts";
+import { registration, serviceFields } from "../../../support/registration.ts";
 import { silent } from "../../../support/raft-driver.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
 import { noMetrics } from "../../../../core/ports/telemetry.ts";
@@ -16,6 +16,8 @@ function world() {
   /** How long the log takes to write an entry. */
   const disk = { delay: 0 };
   const initialRestore = { awaitsMembers: false };
+  /** The names of the servers that have a connection to the leader. */
+  const connected = new Set<string>();
   let index = 10;
   const write = async (command: Command): Promise<CommandResult> => {
     if (disk.delay > 0) await new Promise<void>((resolve) => void clock.after(disk.delay, resolve));
@@ -26,9 +28,9 @@ function world() {
     catalog,
     clock,
     logger: silent,
-    config: { datacenter: "dc1", nodeName: "s1" },
+    config: { datacenter: "dc1", nodeName: "s1", acl: { isEnabled: true } },
     members: { members: () => [...members] },
-    identities: { objection: () => undefined },
+    identities: { objection: () => undefined, isServer: ({ name }) => connected.has(name) },
     initialRestore,
     raft: { write },
   });
@@ -46,7 +48,7 @@ function world() {
         const id = catalog.evaluate({ kind: "nodeServices", node }).answer?.node.id ?? "";
         return `${node} ${status} ${id.slice(-1)}`;
       });
-  return { clock, catalog, reconciliation, members, disk, initialRestore, health, establish };
+  return { clock, catalog, reconciliation, members, disk, initialRestore, connected, write, health, establish };
 }
 
 const idEndingIn = (digit: number): string => `00000000-0000-0000-0000-00000000000${digit}`;
@@ -151,5 +153,69 @@ describe("what a leader says of the members", () => {
     await clock.advance(1000);
     await pass;
     assert.deepEqual(health(), ["a passing 1", "b passing 2", "c critical 3"]);
+  });
+});
+
+describe("a leader that hears what any holder of the gossip key can say", () => {
+  const pg = { address: "10.9.9.9", service: serviceFields("pg") };
+  const ofAgent = { id: idEndingIn(1), nodeMeta: { "consul-network-segment": "" } };
+  const nodeOf = (catalog: Catalog, node: string) => catalog.evaluate<"nodeServices">({ kind: "nodeServices", node }).answer;
+  const servicesOf = (catalog: Catalog, node: string) => nodeOf(catalog, node)?.services.map(({ id }) => id);
+
+  const claims = [
+    ["its name", client("rds", 2)],
+    ["its name in another case", client("RDS", 2)],
+    ["its ID", client("free", 1)],
+    ["its name, ID and address", client("rds", 1, { address: pg.address })],
+  ] as const;
+  for (const [claimed, member] of claims)
+    it(`leaves an external node alone when a member claims ${claimed}`, async () => {
+      const { clock, catalog, reconciliation, write, health, establish } = world();
+      await write(registration("rds", { ...pg, id: idEndingIn(1) }));
+      const before = nodeOf(catalog, "rds");
+      await establish();
+      for (const status of ["alive", "failed", "left"] as const) await reconciliation.one({ ...member, status });
+      await reconciliation.one(member, true);
+      await clock.advance(200_000);
+      assert.deepEqual([nodeOf(catalog, "rds"), health()], [before, []]);
+    });
+
+  it("watches a formerly external node once an agent has registered it", async () => {
+    const { clock, members, write, health, establish } = world();
+    await write(registration("rds", pg));
+    members.push(client("rds", 1));
+    await establish();
+    await write(registration("rds", { ...ofAgent, address: "10.0.0.1" }));
+    await clock.advance(1000);
+    assert.deepEqual(health(), ["rds passing 1"]);
+  });
+
+  for (const [before, name, id] of [
+    ["failed", "a", 1],
+    ["failed", "A", 1],
+    ["alive", "a", 2],
+  ] as const)
+    it(`moves the services of a node that was ${before} only when the agent ${name} with ID ${id} registers`, async () => {
+      const { clock, catalog, reconciliation, write, health, establish } = world();
+      await write(registration("a", { ...pg, ...ofAgent }));
+      await establish();
+      for (const status of ["alive", before] as const) await reconciliation.one(client("a", 1, { address: pg.address, status }));
+      await reconciliation.one(client(name, id));
+      await clock.advance(5000);
+      assert.deepEqual([nodeOf(catalog, "a")?.node.address, health()], [pg.address, ["a critical 1"]]);
+      await write(registration(name, { ...ofAgent, id: idEndingIn(id), address: "10.0.0.1" }));
+      await clock.advance(1000);
+      assert.deepEqual(health(), [`${name} passing ${id}`]);
+    });
+
+  it("registers the service consul only when a connection confirms the role of a server", async () => {
+    const { clock, catalog, members, connected, establish } = world();
+    members.push(client("a", 1, { tags: { role: "consul", dc: "dc1", id: idEndingIn(1), port: "8300" } }));
+    await establish();
+    await clock.advance(5000);
+    assert.deepEqual(servicesOf(catalog, "a"), []);
+    connected.add("a");
+    await clock.advance(1000);
+    assert.deepEqual(servicesOf(catalog, "a"), ["consul"]);
   });
 });
