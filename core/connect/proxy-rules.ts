@@ -38,6 +38,15 @@ export function proxyProblems(service: Service): readonly string[] {
   return problems;
 }
 
+/**
+ * Not among the {@link proxyProblems}, which servers also apply to what they get from agents of
+ * Consul 1.8 and from a followed cluster. Those may have such a service.
+ */
+export function nativeProblems(service: Service & { readonly ports?: readonly unknown[] | undefined }): readonly string[] {
+  const isReachable = service.port !== 0 || Boolean(service.socketPath) || Boolean(service.ports?.length);
+  return service.connectNative && !isReachable ? ["Port or SocketPath must be set for a Connect native service."] : [];
+}
+
 const gatewayKinds: ReadonlySet<string> = new Set(["mesh-gateway", "terminating-gateway", "ingress-gateway", "api-gateway"]);
 
 function connectProxyProblems(service: Service, proxy: JsonObject): readonly string[] {

@@ -4,7 +4,7 @@
  */
 import { portsFault } from "../catalog/model/ports.ts";
 import type { Weights } from "../catalog/model/records.ts";
-import { proxyProblems } from "../connect/proxy-rules.ts";
+import { nativeProblems, proxyProblems } from "../connect/proxy-rules.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
 import { errorList } from "../go/text.ts";
 import { metaFault } from "../catalog/model/validate-service.ts";
@@ -19,7 +19,7 @@ export function validateServiceDefinition(service: ServiceDefinition): string | 
   if (meta !== undefined) return `Invalid Service Meta: ${meta}`;
   const ports = portsFault(service.port, service.ports);
   if (ports !== undefined) return ports;
-  const rules = proxyProblems(service);
+  const rules = [...proxyProblems(service), ...nativeProblems(service)];
   if (rules.length > 0) return errorList(rules);
   const sidecarMeta = metaFault(service.sidecar?.meta);
   if (sidecarMeta !== undefined) return `Invalid SidecarService: ${sidecarMeta}`;

@@ -1,7 +1,9 @@
 /** Operator.Usage: counts the nodes, services and instances of a datacenter (Consul 1.15). */
 import type { ClusterApi } from "../api/cluster.ts";
+import { usageIn } from "../api/usage.ts";
 import type { Answers } from "../catalog/model/queries.ts";
 import type { Fields } from "../codec/fields.ts";
+import type { Logger } from "../ports/telemetry.ts";
 import type { HandlerContext, NamedHandler } from "./dispatch/method.ts";
 import { type ReadMethod, readHandler } from "./dispatch/read-method.ts";
 import { decodeQueryOptions, encodeQueryMeta } from "./wire/query-options.ts";
@@ -22,19 +24,20 @@ export const usage: ReadMethod<"usage"> = {
   },
 };
 
-/** With `Global`, counts in all datacenters. One that fails makes the call fail. */
-export function usageHandler(served: HandlerContext, cluster: ClusterApi): NamedHandler {
+/** With `Global`, also counts in the other datacenters. */
+export function usageHandler(served: HandlerContext & { readonly logger: Logger }, cluster: ClusterApi): NamedHandler {
   const local = readHandler(served, usage);
   return [
     usage.method,
     async (args, call) => {
       if (!args.flag("Global")) return local(args, call);
       const { consistency, token } = decodeQueryOptions(args);
-      const read = (datacenter: string) =>
-        served.store.read<"usage">({ kind: "usage" }, { consistency, token, datacenter, cancel: call.cancel });
-      const { meta } = await read("");
-      const counts = cluster.datacenters().map(async (name) => [name, encodeUsage((await read(name)).answer)] as const);
-      return { ...encodeQueryMeta(meta), Usage: new Map(await Promise.all(counts)) };
+      const options = { consistency, token, cancel: call.cancel };
+      const own = served.config().datacenter;
+      const { meta, answer } = await served.store.read<"usage">({ kind: "usage" }, options);
+      const others = cluster.datacenters().filter((name) => name !== own);
+      const found = [[own, answer] as const, ...(await usageIn(others, served, options))];
+      return { ...encodeQueryMeta(meta), Usage: new Map(found.map(([name, counts]) => [name, encodeUsage(counts)])) };
     },
   ];
 }

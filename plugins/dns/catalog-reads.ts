@@ -6,6 +6,7 @@
  * The keys of the shared views are made here. Those of `readKey` are longer, and each question has
  * to build and hash one.
  */
+import { unknownToken } from "../../core/acl/denial.ts";
 import { type Executed, type Execution, executionKey, type QueryExecutor } from "../../core/api/prepared-queries.ts";
 import type { Answers, QueryKind, QueryOf } from "../../core/catalog/model/queries.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
@@ -112,7 +113,13 @@ export class CatalogReads {
     };
     const key = `dns ${through ?? "service"} ${onlyPassing} ${tag.length} ${tag}${service}`;
     const read = { key, query, datacenter: target.datacenter, make, freshness };
-    return this.#view(read, (instances) => instances.some(isHealthy), settings);
+    const view = this.#view(read, (instances) => instances.some(isHealthy), settings);
+    if (through === undefined || !(view instanceof Promise)) return view;
+    // These lists are denied without `service:read`. SERVFAIL would make resolvers ask again.
+    return view.catch((error: unknown) => {
+      if (failedWith(error, "permission-denied") && !messageOf(error).endsWith(unknownToken().message)) return this.#noInstances;
+      throw error;
+    });
   }
 
   nodeView(name: string, datacenter: string, settings: Settings, freshness: Freshness): MaybePromise<NodeView> {

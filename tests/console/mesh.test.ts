@@ -256,7 +256,7 @@ describe("the service mesh in the web UI", needsChromium, () => {
     await api.put("/v1/catalog/register", {
       Node: "n",
       Address: "10.0.0.1",
-      Service: { Service: "bot", Connect: { Native: true } },
+      Service: { Service: "bot", Port: 80, Connect: { Native: true } },
     });
     await api.put("/v1/connect/intentions/exact?source=bot&destination=web", { Action: "allow" });
     await open("services/web/topology", (page) => sees(call(page, "bot"), "inferred"));

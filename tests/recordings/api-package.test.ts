@@ -1,9 +1,12 @@
 /**
  * Answers that the tests of the Go package `api` of Consul 1.21 check, and that no recording has.
- * No distribution packages those tests, so their requests are repeated here.
+ * No distribution packages those tests, so their requests are repeated here. The second group has
+ * answers and effects that follow from Consul's source.
  */
 import { hostname } from "node:os";
-import { aclConfig, managementSecret } from "../support/acl.ts";
+import { type Address, formatAddress } from "../../core/ports/mod.ts";
+import { aclConfig, managementSecret, tokenWith } from "../support/acl.ts";
+import { lookUp } from "../support/dns.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { insist } from "../support/wait-limit.ts";
@@ -31,6 +34,33 @@ describe("as the Go client of Consul 1.21 expects, an agent", () => {
     const Defaults = { MaxConnections: 5, MaxPendingRequests: 0, MaxConcurrentRequests: 0 };
     for (const read of [await ask(agent, "GET config/ingress-gateway/g"), ...(await ask(agent, "GET config/ingress-gateway"))])
       assert.deepEqual([read.Defaults, read.Listeners], [Defaults, Listeners]);
+  });
+
+  it("keeps the headers, certificates and limits of an ingress gateway through a compare-and-set", async () => {
+    await using agent = await createAgent();
+    await ask(agent, "PUT config", { Kind: "proxy-defaults", Name: "global", Config: { protocol: "http" } });
+    const PassiveHealthCheck = { Interval: 500_000_000, MaxFailures: 20 };
+    const entry = { Kind: "ingress-gateway", Name: "g", Meta: { a: "b" }, Defaults: { PassiveHealthCheck } };
+    await ask(agent, "PUT config", { ...entry, TLS: { Enabled: true, TLSMinVersion: "TLSv1_2" }, Listeners: null });
+    const { ModifyIndex } = await ask(agent, "GET config/ingress-gateway/g");
+    const SDS = { ClusterName: "c", CertResource: "r" };
+    const service = {
+      Name: "a",
+      Hosts: ["a.example.com"],
+      TLS: { SDS },
+      RequestHeaders: { Set: { "x-a": "b" } },
+      ResponseHeaders: { Remove: ["x-a"] },
+      MaxConnections: 1,
+      MaxPendingRequests: 2,
+      MaxConcurrentRequests: 3,
+      PassiveHealthCheck,
+    };
+    const Listeners = [{ Port: 1, Protocol: "http", TLS: { Enabled: false, SDS }, Services: [service] }];
+    const update = (index: number) =>
+      ask(agent, `PUT config?cas=${index}`, { ...entry, TLS: { Enabled: false, SDS }, Listeners });
+    assert.deepEqual([await update(0), await update(ModifyIndex)], [false, true]);
+    const [read] = await ask(agent, "GET config/ingress-gateway");
+    assert.deepEqual([read.Meta, read.Listeners, read.Defaults.PassiveHealthCheck], [entry.Meta, Listeners, PassiveHealthCheck]);
   });
 
   it("shows the lifetime of the CA's root, and takes its configuration back with nanoseconds", async () => {
@@ -136,5 +166,81 @@ describe("as the Go client of Consul 1.21 expects, an agent", () => {
         ["dc1", false, false, true],
       ],
     );
+  });
+});
+
+describe("as Consul 1.21 does, an agent", () => {
+  it("gives the settings of autopilot that a write lacks their defaults", async () => {
+    await using agent = await createAgent();
+    const write = async (settings: object) => {
+      await ask(agent, "PUT operator/autopilot/configuration", settings);
+      const read = await ask(agent, "GET operator/autopilot/configuration");
+      return [read.CleanupDeadServers, read.LastContactThreshold, read.MaxTrailingLogs, read.ServerStabilizationTime];
+    };
+    const zeros = { CleanupDeadServers: false, LastContactThreshold: "0s", MaxTrailingLogs: 0, ServerStabilizationTime: null };
+    assert.deepEqual(await write(zeros), [false, "0s", 0, "0s"]);
+    assert.deepEqual(await write({ MinQuorum: 3 }), [true, "200ms", 250, "10s"]);
+  });
+
+  it("refuses a Connect-native service that has neither a port nor a socket", async () => {
+    await using agent = await createAgent();
+    const Connect = { Native: true };
+    const atAgent = (more: object) => ask(agent, "PUT agent/service/register", { Name: "a", Connect, ...more });
+    const inCatalog = (more: object) =>
+      ask(agent, "PUT catalog/register", { Node: "far", Address: "192.0.2.1", Service: { Service: "a", Connect, ...more } });
+    await assert.rejects(atAgent({}), { message: /^400 .*Port or SocketPath must be set for a Connect native service/s });
+    await assert.rejects(inCatalog({}), { message: /^500 .*Port or SocketPath must be set for a Connect native service/s });
+    for (const more of [{ Port: 1 }, { SocketPath: "/a" }, { Ports: [{ Name: "http", Port: 1, Default: true }] }])
+      await Promise.all([atAgent(more), inCatalog(more)]);
+  });
+
+  it("takes a check whose node differs from that of its registration only in case", async () => {
+    await using agent = await createAgent();
+    await ask(agent, "PUT catalog/register", { Node: "far", Address: "192.0.2.1", Check: { Node: "FAR", Name: "c" } });
+    assert.equal((await ask(agent, "GET health/node/far"))[0].CheckID, "c");
+  });
+
+  it("denies the health of a hidden service's proxies and gateways, and has no such name in DNS", async () => {
+    const ports = { dns: 0 };
+    await using server = await createAgent({ config: { ...aclConfig, ports } });
+    const config = { ...aclConfig, ports, server: false, node_name: "c", retry_join: [server.joinAddress] };
+    await using client = await createAgent({ config });
+    const Service = { Service: "web", Port: 80, Connect: { Native: true } };
+    await ask(client, "PUT catalog/register", { Node: "far", Address: "192.0.2.1", Service }, managementSecret);
+    const reader = await tokenWith(server.fetch, 'service "web" { policy = "read" } node "far" { policy = "read" }');
+    for (const agent of [server, client]) {
+      const dns = { address: "127.0.0.1", ports: { dns: (agent.api.addresses("dns")[0] as Address).port } };
+      for (const list of ["connect", "ingress"]) {
+        for (const query of ["", "?cached", "?index=1"])
+          await assert.rejects(ask(agent, `GET health/${list}/web${query}`), { message: /^403 .*'service:read' on "web"/ });
+        assert.equal(await lookUp(dns, `web.${list}.consul`), "NXDOMAIN");
+      }
+      assert.equal((await ask(agent, "GET health/connect/web", undefined, reader)).length, 1);
+      assert.deepEqual([await ask(agent, "GET health/service/web"), await ask(agent, "GET catalog/connect/web")], [[], []]);
+    }
+  });
+
+  it("answers a blocking query for the usage only after a change", async () => {
+    await using agent = await createAgent();
+    const register = (Node: string) => ask(agent, "PUT catalog/register", { Node, Address: "192.0.2.1" });
+    await register("first");
+    const { Index } = await ask(agent, "GET operator/usage");
+    const waiting = ask(agent, `GET operator/usage?index=${Index}`);
+    // This read begins later, so a read that did not block would have ended before it.
+    await ask(agent, "GET operator/usage");
+    await register("second");
+    assert.ok((await waiting).Index > Index);
+  });
+
+  it("leaves a datacenter that refuses out of the global usage", async () => {
+    await using agent = await createAgent();
+    await using other = await createAgent({ config: { ...aclConfig, datacenter: "dc2" } });
+    await agent.cluster.join([formatAddress(other.api.addresses("serf_wan")[0] as Address)], "wan");
+    const counted = async (token: string) => Object.keys((await ask(agent, "GET operator/usage?global", undefined, token)).Usage);
+    await insist(
+      () => counted(managementSecret),
+      (names) => names.length === 2,
+    );
+    assert.deepEqual(await counted(""), ["dc1"]);
   });
 });

@@ -1,6 +1,6 @@
 /** The permissions that each query needs, and the kinds of rows in its answer. */
 import type { Authorizer, Permission } from "../../acl/authorizer.ts";
-import type { Query } from "../../catalog/model/queries.ts";
+import type { Query, QueryOf } from "../../catalog/model/queries.ts";
 import type { ConnectQuery } from "../../catalog/model/connect-records.ts";
 import { type Subject, subjectOfKind } from "../../catalog/model/result-filter.ts";
 import { underlying } from "../../catalog/query/since.ts";
@@ -59,7 +59,7 @@ export function requiredPermissions(query: Query, demandsKeyList: boolean): Requ
     case "serviceInstances":
     case "checkedInstances":
     case "serviceChecks":
-      return { rows: ofCatalog, about: ["service", query.service], ...("mergesDefaults" in query && { lacksRemovals: true }) };
+      return ofInstances(query);
     case "gatewayServices":
     case "gatewayDump":
       return { demands: { resource: "service", action: "read", name: query.gateway }, rows: ofCatalog, lacksRemovals: true };
@@ -132,6 +132,17 @@ function connectPermissions(query: ConnectQuery): RequiredPermissions {
     default:
       return unreachable(query);
   }
+}
+
+/** Since Consul 1.16, the health of proxies and gateways is denied, and no longer empty. */
+function ofInstances(query: QueryOf<"serviceInstances" | "checkedInstances" | "serviceChecks">): RequiredPermissions {
+  const isThroughMesh = query.kind === "checkedInstances" && query.through !== undefined;
+  return {
+    rows: ofCatalog,
+    about: ["service", query.service],
+    ...("mergesDefaults" in query && { lacksRemovals: true }),
+    ...(isThroughMesh && { demands: { resource: "service", action: "read", name: query.service } }),
+  };
 }
 
 function listing(prefix: string, demandsKeyList: boolean): RequiredPermissions {

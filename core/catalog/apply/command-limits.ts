@@ -85,7 +85,7 @@ function effectOf(tables: Tables, op: TxnOp, max: number): number {
     // A node that takes a new name loses what is registered under the old one.
     const renamed = deletes || op.node.id === "" ? undefined : findNodeById(tables, op.node.id)?.node;
     const gone = deletes ? op.node.node : renamed;
-    return gone === undefined || gone === (deletes ? undefined : op.node.node) ? 0 : effectOfNode(tables, gone, max);
+    return gone === undefined || (!deletes && foldedKey(gone) === foldedKey(op.node.node)) ? 0 : effectOfNode(tables, gone, max);
   }
   if (op.on === "service") {
     if (!deletes) return 0;

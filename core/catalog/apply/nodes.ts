@@ -3,7 +3,7 @@
  *
  * A node is identified by its name, without regard to case. Its ID, if it has one, outlives the
  * name: registering a known ID under another name renames the node. Everything that was registered
- * under the old name is then forgotten.
+ * under the old name is then forgotten. A change of case is no new name.
  */
 import { goQuote } from "../../go/text.ts";
 import { extended } from "../../types/extended.ts";
@@ -49,7 +49,7 @@ export function register(tables: Tables, index: LogIndex, command: RegisterComma
   }
   for (const check of command.checks) {
     const owner = check.node ?? command.node;
-    if (owner !== command.node)
+    if (foldedKey(owner) !== foldedKey(command.node))
       throw new CommandRejected(`check node ${goQuote(owner)} does not match node ${goQuote(command.node)}`);
     const checkId = check.checkId === "" ? check.name : check.checkId;
     refusingWith(
@@ -77,7 +77,7 @@ export function putNode(tables: Tables, index: LogIndex, node: NodeFields): void
   let before = tables.nodes.get(foldedKey(node.node));
   if (node.id !== "") {
     const owner = findNodeById(tables, node.id);
-    if (owner !== undefined && owner.node !== node.node) {
+    if (owner !== undefined && foldedKey(owner.node) !== foldedKey(node.node)) {
       const taken = nameTaken(tables, node, false);
       if (taken !== undefined)
         throw new CommandRejected(`Error while renaming Node ID: ${goQuote(node.id)} (${node.address}): ${taken}`);

@@ -84,7 +84,7 @@ const configurationType = struct("api.AutopilotConfiguration", {
   ModifyIndex: uint64,
 });
 
-/** Replaces all settings. Fields that are missing become zero. */
+/** Replaces all settings. Missing fields get Consul's defaults, not the agent's configuration. */
 async function configure(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { agent } = context;
   const where = writeOptions(request, agent);
@@ -110,13 +110,13 @@ async function readBody(request: HttpRequest): Promise<DecodedFields> {
 }
 
 function settingsOf(given: DecodedFields): AutopilotSettings {
-  const wide = (value: Decoded): number | bigint => (typeof value === "number" || typeof value === "bigint" ? value : 0);
+  const wide = (value: Decoded, absent: number) => (typeof value === "number" || typeof value === "bigint" ? value : absent);
   return {
-    cleanupDeadServers: given["CleanupDeadServers"] === true,
-    lastContactThreshold: Number(wide(given["LastContactThreshold"])),
-    maxTrailingLogs: wide(given["MaxTrailingLogs"]),
-    minQuorum: wide(given["MinQuorum"]),
-    serverStabilizationTime: Number(wide(given["ServerStabilizationTime"])),
+    cleanupDeadServers: given["CleanupDeadServers"] !== false,
+    lastContactThreshold: Number(wide(given["LastContactThreshold"], 200)),
+    maxTrailingLogs: wide(given["MaxTrailingLogs"], 250),
+    minQuorum: wide(given["MinQuorum"], 0),
+    serverStabilizationTime: Number(wide(given["ServerStabilizationTime"], 10_000)),
     redundancyZoneTag: textOf(given["RedundancyZoneTag"]),
     disableUpgradeMigration: given["DisableUpgradeMigration"] === true,
     upgradeVersionTag: textOf(given["UpgradeVersionTag"]),

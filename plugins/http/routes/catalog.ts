@@ -4,6 +4,8 @@ import type { Answers, ItemOf } from "../../../core/catalog/model/queries.ts";
 import type { ServiceInstance } from "../../../core/catalog/model/records.ts";
 import { shapedJson } from "../../../core/connect/entry-json.ts";
 import { linkShape } from "../../../core/connect/gateways.ts";
+import { nativeProblems } from "../../../core/connect/proxy-rules.ts";
+import { errorList } from "../../../core/go/text.ts";
 import type { WriteOptions } from "../../../core/api/store.ts";
 import {
   checkFields,
@@ -196,7 +198,10 @@ async function register(context: ApiContext, request: HttpRequest): Promise<Http
   refuseNamespace(request);
   const body = await readBody(request, registerRequest, { unknownFields: "refuse" });
   const { agent } = context;
-  const service = fields(body["Service"]);
+  const given = fields(body["Service"]);
+  const service = given && serviceFields(given);
+  const problems = service === undefined ? [] : nativeProblems(service);
+  if (problems.length > 0) throw rejected(errorList(problems));
   const one = fields(body["Check"]);
   const checks = [...list(body["Checks"]), ...(one === undefined ? [] : [one])];
   const result = await agent.store.write(
@@ -210,7 +215,7 @@ async function register(context: ApiContext, request: HttpRequest): Promise<Http
       nodeMeta: stringMap(body["NodeMeta"]),
       ...localityField(body["Locality"]),
       skipNodeUpdate: flag(body["SkipNodeUpdate"]),
-      service: service === undefined ? undefined : serviceFields(service),
+      service,
       checks: checks.map(registeredCheck),
       now: agent.store.now(),
     },

@@ -1,7 +1,9 @@
 /** /v1/operator/usage: how many nodes, services and instances there are. */
+import { readKey } from "../../../core/api/read-key.ts";
+import { usageIn } from "../../../core/api/usage.ts";
 import type { Answers } from "../../../core/catalog/model/queries.ts";
 import { jsonMap, jsonString } from "../../../core/go/json-write.ts";
-import type { ApiContext } from "../context.ts";
+import { type ApiContext, notBlocking } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { isPretty, readParameters } from "../query.ts";
 import { jsonReply } from "../reply.ts";
@@ -11,23 +13,22 @@ export function usageRoutes(context: ApiContext): readonly Route[] {
   return [{ path: "/v1/operator/usage", methods: ["GET"], handle: (request) => usage(context, request) }];
 }
 
-/** With `?global`, counts in all known datacenters. */
-async function usage({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
-  const { options, consistency } = readParameters(request, agent);
-  const { datacenter: asked = agent.config.datacenter, ...others } = options;
-  const wanted = request.query.has("global")
-    ? ((await agent.cluster.currentDatacenters?.()) ?? agent.cluster.datacenters())
-    : [asked];
-  const found = await Promise.all(
-    wanted.map(async (datacenter) => {
-      const where = datacenter === agent.config.datacenter ? others : { ...others, datacenter };
-      return { datacenter, ...(await agent.store.read<"usage">({ kind: "usage" }, where)) };
-    }),
+/** With `?global`, also counts in the other datacenters. Only the asked one ends a wait. */
+async function usage({ agent, logger }: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const { options, consistency, blocking } = readParameters(request, agent);
+  const { cancel: _, ...where } = options;
+  const query = { kind: "usage" } as const;
+  const { meta, rendered } = await agent.store.readShared<"usage", Answers["usage"]>(
+    { key: readKey(query, where, ["http", request.path]), query, options: where, render: (answer) => answer },
+    blocking ?? notBlocking(request),
   );
-  const counts = found.map(({ datacenter, answer }) => `${jsonString(datacenter)}:${usageJson(answer)}`).sort();
-  const index = Math.max(...found.map(({ meta }) => meta.index));
-  const lastContact = Math.trunc(Math.max(...found.map(({ meta }) => meta.lastContact)));
-  const knownLeader = found.every(({ meta }) => meta.knownLeader);
+  const asked = options.datacenter ?? agent.config.datacenter;
+  const all = request.query.has("global") ? ((await agent.cluster.currentDatacenters?.()) ?? agent.cluster.datacenters()) : [];
+  const others = all.filter((name) => name !== asked);
+  const found = [[asked, rendered] as const, ...(await usageIn(others, { store: agent.store, logger }, options))];
+  const counts = found.map(([datacenter, answer]) => `${jsonString(datacenter)}:${usageJson(answer)}`).sort();
+  const { index, knownLeader } = meta;
+  const lastContact = Math.trunc(meta.lastContact);
   const json =
     `{"Usage":{${counts.join(",")}},"Index":${index},"LastContact":${lastContact},` +
     `"KnownLeader":${knownLeader},"ConsistencyLevel":"${effectiveConsistency(consistency)}",` +

@@ -161,10 +161,12 @@ export const catalogTopic: Topic = {
   },
 };
 
-function checkedInstances(summary: string): Operation {
+const throughMesh = "`service:read` for the service. The instances are filtered as those of a service are.";
+
+function checkedInstances(summary: string, acl = visibleInstances): Operation {
   return {
     summary,
-    acl: visibleInstances,
+    acl,
     uses: [query("passing", boolean, "Keeps the instances whose checks all pass. It needs no value."), ...ofInstances],
     answers: { 200: json(list(instance), "The instances. The list is empty for an unknown service.") },
   };
@@ -183,8 +185,8 @@ export const healthTopic: Topic = {
   names,
   operations: {
     "GET /v1/health/service/{service}": checkedInstances("List instances with their health"),
-    "GET /v1/health/connect/{service}": checkedInstances("List mesh endpoints with their health"),
-    "GET /v1/health/ingress/{service}": checkedInstances("List the ingress gateways of a service"),
+    "GET /v1/health/connect/{service}": checkedInstances("List mesh endpoints with their health", throughMesh),
+    "GET /v1/health/ingress/{service}": checkedInstances("List the ingress gateways of a service", throughMesh),
     "GET /v1/health/checks/{service}": checks("List the checks of a service"),
     "GET /v1/health/node/{node}": checks("List the checks of a node", [discovery, filter]),
     "GET /v1/health/state/{state}": checks("List the checks with a status"),

@@ -15,6 +15,7 @@ import {
   stale,
   type Topic,
   effective,
+  waiting,
 } from "../operation.ts";
 import { readMeta } from "../records.ts";
 import {
@@ -176,7 +177,7 @@ export const operatorTopic: Topic = {
     },
     "PUT /v1/operator/autopilot/configuration": {
       summary: "Replace the settings of autopilot",
-      description: "A field that the body lacks becomes zero.",
+      description: "A field that the body lacks gets the default of its `autopilot` key in the configuration.",
       acl: toWrite,
       uses: [query("cas", uint64, "Changes the settings only if this is their `ModifyIndex`."), dc],
       body: decoded("AutopilotSettings"),
@@ -200,7 +201,7 @@ export const operatorTopic: Topic = {
     "GET /v1/operator/usage": {
       summary: "Count nodes and services",
       acl: toRead,
-      uses: [query("global", flag, "Counts in all known datacenters."), reading, indexHeader, leaderHeaders, effective],
+      uses: [query("global", flag, "Counts in all datacenters that answer."), reading, waiting, leaderHeaders, effective],
       answers: { 200: json(usage, "The counts by datacenter.") },
     },
     "GET /v1/operator/keyring": {

@@ -1,0 +1,23 @@
+/** The counts of several datacenters, for /v1/operator/usage and Operator.Usage. */
+import type { Answers } from "../catalog/model/queries.ts";
+import type { Logger } from "../ports/telemetry.ts";
+import { messageOf } from "../types/errors.ts";
+import type { ReadOptions, StoreApi } from "./store.ts";
+
+/** As in Consul, a datacenter that fails, or that denies the token, is logged and left out. */
+export async function usageIn(
+  datacenters: readonly string[],
+  { store, logger }: { readonly store: StoreApi; readonly logger: Logger },
+  options: ReadOptions,
+): Promise<readonly (readonly [datacenter: string, usage: Answers["usage"]])[]> {
+  const found = datacenters.map(async (datacenter) => {
+    try {
+      return [[datacenter, (await store.read<"usage">({ kind: "usage" }, { ...options, datacenter })).answer] as const];
+    } catch (error) {
+      if (options.cancel?.aborted) throw error;
+      logger.log("warn", "error forwarding usage request to remote datacenter", { datacenter, error: messageOf(error) });
+      return [];
+    }
+  });
+  return (await Promise.all(found)).flat();
+}
