@@ -150,7 +150,7 @@ describe("discovery chains", () => {
 describe("a reader with few permissions", () => {
   function linked(): Rig {
     const rig = new Rig();
-    rig.grant("t", "node_prefix::read service:out:read service:OUT2:read service:db:read");
+    rig.grant("t", "node_prefix::read service:OUT:read service:db:read");
     write(rig, "register out terminating-gateway", "register db", "register secret");
     write(rig, ...["out", "out2"].map((name) => `write terminating-gateway ${name} services { name = "*" }`));
     return rig;
@@ -161,7 +161,8 @@ describe("a reader with few permissions", () => {
     const links = async (line: string) => (await rig.read("t", queryOf(line))).rendered;
     const short = await links("links out");
     assert.deepEqual(JSON.stringify(short.answer).match(/db|secret/g), ["db"]);
-    for (const line of ["links OUT2", "connect secret"]) assert.deepEqual((await links(line)).answer, []);
+    await assert.rejects(links("links OUT2"), /Permission denied/);
+    assert.deepEqual((await links("connect secret")).answer, []);
     write(rig, ...times(500, (at) => `register s${at}`));
     const long = links("links out");
     await rig.clock.advance(100);
