@@ -1,5 +1,6 @@
 /** Reads the end of a stopped server's Raft log, which is Consul's or Proconsul's. */
 import { decodeCommand } from "../../../core/agent/server/raft/fsm.ts";
+import type { Command } from "../../../core/catalog/model/commands.ts";
 import { Fields } from "../../../core/codec/fields.ts";
 import { decode, Malformed } from "../../../core/codec/msgpack.ts";
 import { recordType } from "../../../core/archive/consul-records.ts";
@@ -34,6 +35,8 @@ export interface Entry {
   readonly isWrite: boolean;
 }
 
+const bookkeeping: ReadonlySet<string> = new Set<Command["kind"]>(["coordinates", "tombstonesReap"]);
+
 /** Consul's two stores. It prefers the first, and locks the file while it runs. */
 export const consulStores = ["raft.db", "wal/wal-meta.db"] as const;
 
@@ -56,7 +59,7 @@ export async function* entriesOf(disk: Disk, program: Program, query: LogQuery):
     for (const { index, term, type, data } of await disk.files.readLog(`${folder}/wal`)) {
       if (index <= after) continue;
       const command = type === entryCommand ? decodeCommand(data) : undefined;
-      const isRepeated = command?.kind === "coordinates" || (command?.kind === "register" && servers.has(command.id));
+      const isRepeated = command?.kind === "register" ? servers.has(command.id) : bookkeeping.has(command?.kind ?? "");
       yield { index, term, isWrite: type !== entryNoop && !isRepeated };
     }
     return;
@@ -75,15 +78,19 @@ interface ConsulEntry {
 }
 
 const consulCommand = 0;
-/** A leader of Consul 1.15 or later may write this command every minute, to compare the logs. */
-const verifierCheckpoint = 41;
+/**
+ * Commands that change nothing that moves, or that are repeated: reaping tombstones, coordinates,
+ * the index of leaf certificates, federation states, system metadata, and the checkpoints by which
+ * servers compare their logs.
+ */
+const consulBookkeeping: ReadonlySet<number> = new Set([5, 6, 21, 30, 31, 41]);
 /** A flag in the type of a command, which lets earlier versions skip it. */
 const ignorable = 128;
 
 /** A command is a type byte and a msgpack value. A chunk of a large command is neither. */
 function isConsulWrite(command: Bytes, servers: ReadonlySet<string>): boolean {
   const type = (command[0] ?? 0) & ~ignorable;
-  if (type !== recordType.register && type !== recordType.coordinates && type !== verifierCheckpoint) return true;
+  if (type !== recordType.register && !consulBookkeeping.has(type)) return true;
   try {
     const value = decode(command.subarray(1));
     return type === recordType.register && !servers.has(new Fields(value).text("ID"));

@@ -107,7 +107,7 @@ async function ofProconsul(): Promise<string> {
   const dataDirectory = directory({});
   const storage = await openStorage({ ...runtime, dataDirectory });
   await storage.raft.load();
-  const data = encodeCommand({ kind: "tombstonesReap", index: 1 });
+  const data = encodeCommand({ kind: "kvHistorySet", prefix: "a", isEnabled: true });
   await storage.raft.write({
     hardState: { term: 2, votedFor: undefined },
     entries: [1, 2, 3].map((index) => ({ index, term: 2, type: 0, data })),
