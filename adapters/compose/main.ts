@@ -27,7 +27,7 @@ function runCommand(runtime: FullRuntime): Promise<number> {
       const [{ openStorage }, { warningsOf }] = await Promise.all([import("../node-api/storage.ts"), import("./warnings.ts")]);
       return openStorage({ ...runtime, dataDirectory, logger: warningsOf(runtime) });
     },
-    dataFiles: async () => (await import("../node-api/data-files.ts")).dataFiles(runtime),
+    dataFiles: async () => (await import("./data-files.ts")).dataFiles(runtime),
     streams: runtime.streams,
     proxy: {
       ...runtime,

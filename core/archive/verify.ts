@@ -5,12 +5,12 @@ import { Watches } from "../catalog/tables/watch.ts";
 import { inPieces } from "../codec/byte-transform.ts";
 import type { ByteSource } from "../codec/value-stream.ts";
 import type { Compression } from "../ports/compression.ts";
-import type { Crypto } from "../ports/mod.ts";
+import type { Clock, Crypto } from "../ports/mod.ts";
 import { type Bytes, concat, text } from "../types/bytes.ts";
 import { rejected } from "../types/errors.ts";
 import { laterEntryOf } from "./consul-entries.ts";
 import type { Row } from "./consul-records.ts";
-import { type ArchiveMeta, decompressed, readArchive, stateBytesMax } from "./format.ts";
+import { type ArchiveMeta, decompressed, readArchive, stateBytesMax, writeArchive } from "./format.ts";
 import { Pipe } from "./pipe.ts";
 import { looksLikeConsulState, type StateSummary, scanState, translateState } from "./read-state.ts";
 
@@ -97,6 +97,24 @@ export async function checkRows(
     reader.finish();
   });
   return [...new Set(entries.flatMap((row) => laterEntryOf(row) ?? []))];
+}
+
+/** Returns a snapshot file with the same state, and with `changes` in its meta.json. */
+export async function withMeta(
+  { crypto, compression, clock }: { readonly crypto: Crypto; readonly compression: Compression; readonly clock: Clock },
+  file: Bytes,
+  changes: Partial<ArchiveMeta>,
+): Promise<Bytes> {
+  const archive = archiveIn(file, compression);
+  const hash = crypto.sha256();
+  const meta = await readArchive(crypto, archive(), { onState: (piece) => void hash.update(piece) });
+  const { result } = await readState(crypto, archive(), async (state) => {
+    const pieces: Bytes[] = [];
+    const content = writeArchive(crypto, { ...meta, ...changes }, hash.digest(), clock.wall() / 1000, allOf(state));
+    for await (const piece of compression.gzip(content)) pieces.push(piece);
+    return concat(pieces);
+  });
+  return result;
 }
 
 async function surveyAny(source: ByteSource): Promise<StateSummary | undefined> {

@@ -2,6 +2,7 @@
  * Everything that the command line needs from its runtime: ports, and a function that runs an
  * agent.
  */
+import type { Command } from "../../core/catalog/model/commands.ts";
 import type { PluginEntry } from "../../core/config/plugins.ts";
 import type { Certificates } from "../../core/ports/certificates.ts";
 import type { Clock } from "../../core/ports/clock.ts";
@@ -10,7 +11,7 @@ import type { Host } from "../../core/ports/host.ts";
 import type { HttpClient, HttpServer } from "../../core/ports/http.ts";
 import type { ProcessRunner } from "../../core/ports/process-runner.ts";
 import type { Random } from "../../core/ports/random.ts";
-import type { LogEntry, Storage } from "../../core/ports/storage.ts";
+import type { Storage } from "../../core/ports/storage.ts";
 import type { Streams, Tls } from "../../core/ports/streams.ts";
 import type { Logger, LogLevel } from "../../core/ports/telemetry.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
@@ -66,8 +67,16 @@ export interface DataFiles {
   isForeign(path: string): Promise<boolean>;
   /** Returns fewer bytes at the end of the file. */
   readPart(path: string, at: number, length: number): Promise<Bytes>;
-  /** The entries in Proconsul's folder `wal`. Changes nothing. Rejects with `wal-corrupt`. */
-  readLog(path: string): Promise<readonly LogEntry[]>;
+  /** Reads Proconsul's folder `wal` from an index on. Changes nothing. Throws `wal-corrupt`. */
+  readLog(path: string, after: number): Promise<readonly StoredEntry[]>;
+}
+
+interface StoredEntry {
+  readonly index: number;
+  readonly term: number;
+  readonly isNoop: boolean;
+  /** Undefined for a no-op, a configuration, or a chunk of a large command. */
+  readonly command: Command | undefined;
 }
 
 interface ProxyPorts {

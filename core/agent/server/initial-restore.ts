@@ -17,6 +17,7 @@ import { archiveBytesMax } from "../../archive/format.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command } from "../../catalog/model/commands.ts";
 import type { AgentConfig } from "../../config/config.ts";
+import { preparedSnapshot } from "../../config/migration.ts";
 import type { Compression } from "../../ports/compression.ts";
 import type { FileStore, Logger, Runtime } from "../../ports/mod.ts";
 import { type Bytes, toHex } from "../../types/bytes.ts";
@@ -25,7 +26,7 @@ import type { Millis } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import type { Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
-import { isFirstStart, markAsProconsul, preparedSnapshot } from "./raft/foreign-log.ts";
+import { isFirstStart, markAsProconsul } from "./raft/foreign-log.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 import { readTimeout } from "./read-barrier.ts";
 

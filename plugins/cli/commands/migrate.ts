@@ -1,9 +1,9 @@
 /**
  * `consul migrate`: moving a cluster from Consul to Proconsul, and back (docs/guides/moving.md).
  */
-import { consulPeersInfo, markAsProconsul, preparedSnapshot } from "../../../core/agent/server/raft/foreign-log.ts";
 import { type ArchiveMeta, archiveBytesMax, raftMeta, readArchive } from "../../../core/archive/format.ts";
-import { archiveIn, checkRows, listDropped, requireRestorable, verifyArchive } from "../../../core/archive/verify.ts";
+import { archiveIn, checkRows, listDropped, requireRestorable, verifyArchive, withMeta } from "../../../core/archive/verify.ts";
+import { consulPeersInfo, preparedSnapshot, proconsulMarker } from "../../../core/config/migration.ts";
 import { type Bytes, emptyBytes, toBase64, utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { type Api, openApi } from "../api/api.ts";
@@ -15,7 +15,7 @@ import { Crc64 } from "../migrate/crc64.ts";
 import { type Move, moveDirectory, putFile } from "../migrate/directory.ts";
 import { namesIn } from "../migrate/logs.ts";
 import { Inventory, report, virtualIpsNote } from "../migrate/report.ts";
-import { awaitStepDown, leaderTerm, withLastCommit } from "../migrate/save.ts";
+import { awaitStepDown, leaderTerm } from "../migrate/save.ts";
 import { fileArgument, ownerOnly, readSnapshotFile, replaceFile, verifySnapshot, warnOfLaterEntries } from "./snapshot.ts";
 
 const check = defineCommand({
@@ -74,10 +74,8 @@ acknowledged ones, and the two commands refuse the snapshot. With ACLs it needs 
     }
     say(context, 'This server leads. Stop all other servers now, with SIGTERM and not with "consul leave". Waiting for that...');
     const lastCommit = await awaitStepDown(context, api, term);
-    const content = await orFail(
-      "Error verifying snapshot",
-      withLastCommit(context, await fetchSnapshot(api, { stale: "" }), lastCommit),
-    );
+    const last = await fetchSnapshot(api, { stale: "" });
+    const content = await orFail("Error verifying snapshot", withMeta(context, last, { lastCommit }));
     const { meta } = await replaceFile(context, file, content);
     say(context, `Saved ${file} at index ${meta.index}. Stop this server, too, and copy the file to all servers.`);
     return 0;
@@ -130,7 +128,7 @@ ${moveRules}`,
         await putFile(host, path, bytes);
       };
       await put(preparedSnapshot, content);
-      await markAsProconsul({ put });
+      await put(proconsulMarker.name, utf8(proconsulMarker.text));
     };
     return move(call, { to: "Proconsul", snapshot: { content, meta }, fill });
   },

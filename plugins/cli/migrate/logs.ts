@@ -1,10 +1,7 @@
 /** Reads the end of a stopped server's Raft log, which is Consul's or Proconsul's. */
-import { decodeCommand } from "../../../core/agent/server/raft/fsm.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
 import { Fields } from "../../../core/codec/fields.ts";
 import { decode, Malformed } from "../../../core/codec/msgpack.ts";
-import { recordType } from "../../../core/archive/consul-records.ts";
-import { entryCommand, entryNoop } from "../../../core/raft/messages.ts";
 import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
 import type { LogIndex, Term } from "../../../core/types/ids.ts";
 import type { CliContext, DataFiles } from "../context.ts";
@@ -56,11 +53,9 @@ export async function namesIn(host: Disk["host"], folder: string): Promise<reado
 export async function* entriesOf(disk: Disk, program: Program, query: LogQuery): AsyncGenerator<Entry> {
   const { folder, after, servers } = query;
   if (program === "Proconsul") {
-    for (const { index, term, type, data } of await disk.files.readLog(`${folder}/wal`)) {
-      if (index <= after) continue;
-      const command = type === entryCommand ? decodeCommand(data) : undefined;
+    for (const { index, term, isNoop, command } of await disk.files.readLog(`${folder}/wal`, after)) {
       const isRepeated = command?.kind === "register" ? servers.has(command.id) : bookkeeping.has(command?.kind ?? "");
-      yield { index, term, isWrite: type !== entryNoop && !isRepeated };
+      yield { index, term, isWrite: !isNoop && !isRepeated };
     }
     return;
   }
@@ -78,6 +73,8 @@ interface ConsulEntry {
 }
 
 const consulCommand = 0;
+/** The type of the command that registers a node, with its services and checks. */
+const consulRegister = 0;
 /**
  * Commands that change nothing that moves, or that are repeated: reaping tombstones, coordinates,
  * the index of leaf certificates, federation states, system metadata, and the checkpoints by which
@@ -90,10 +87,10 @@ const ignorable = 128;
 /** A command is a type byte and a msgpack value. A chunk of a large command is neither. */
 function isConsulWrite(command: Bytes, servers: ReadonlySet<string>): boolean {
   const type = (command[0] ?? 0) & ~ignorable;
-  if (type !== recordType.register && !consulBookkeeping.has(type)) return true;
+  if (type !== consulRegister && !consulBookkeeping.has(type)) return true;
   try {
     const value = decode(command.subarray(1));
-    return type === recordType.register && !servers.has(new Fields(value).text("ID"));
+    return type === consulRegister && !servers.has(new Fields(value).text("ID"));
   } catch (error) {
     if (error instanceof Malformed) return true;
     throw error;

@@ -5,10 +5,7 @@
  * them. Its log does not show where they begin, and a follower does not know it. So the command
  * watches one server lead and step down, and notes its final commit index in the snapshot.
  */
-import { type ArchiveMeta, readArchive, writeArchive } from "../../../core/archive/format.ts";
-import { archiveIn } from "../../../core/archive/verify.ts";
-import { Pipe } from "../../../core/archive/pipe.ts";
-import { type Bytes, concat } from "../../../core/types/bytes.ts";
+import type { ArchiveMeta } from "../../../core/archive/format.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { Api } from "../api/api.ts";
 import { field, fieldsOf } from "../api/fields.ts";
@@ -51,27 +48,4 @@ async function raftStatus(api: Api) {
     commitIndex: number("commit_index"),
     isApplied: number("applied_index") >= number("commit_index") && number("fsm_pending") === 0,
   };
-}
-
-/** Returns the same snapshot file with one more field in its meta.json, which Consul ignores. */
-export async function withLastCommit(
-  { crypto, compression, clock }: CliContext,
-  file: Bytes,
-  lastCommit: LastCommit,
-): Promise<Bytes> {
-  const archive = archiveIn(file, compression);
-  const hash = crypto.sha256();
-  const meta = await readArchive(crypto, archive(), { onState: (piece) => void hash.update(piece) });
-  async function* state(): AsyncGenerator<Bytes> {
-    const pipe = new Pipe();
-    readArchive(crypto, archive(), { onState: (piece) => pipe.write(piece) }).then(
-      () => pipe.end(),
-      (error: unknown) => pipe.fail(error),
-    );
-    for (let piece = await pipe.read(); piece !== undefined; piece = await pipe.read()) yield piece;
-  }
-  const pieces: Bytes[] = [];
-  const content = writeArchive(crypto, { ...meta, lastCommit }, hash.digest(), clock.wall() / 1000, state());
-  for await (const piece of compression.gzip(content)) pieces.push(piece);
-  return concat(pieces);
 }

@@ -1,12 +1,12 @@
 /** `consul migrate in` and `back` on real directories. tests/interop uses a live Consul. */
 import { cpSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { dataFiles } from "../../../adapters/node-api/data-files.ts";
+import { dataFiles } from "../../../adapters/compose/data-files.ts";
 import { openStorage } from "../../../adapters/node-api/storage.ts";
 import { createRuntime } from "../../../adapters/node/runtime.ts";
 import { encodeCommand } from "../../../core/agent/server/raft/fsm.ts";
-import { type ArchiveMeta, readArchive, writeArchive } from "../../../core/archive/format.ts";
-import { archiveIn } from "../../../core/archive/verify.ts";
+import type { ArchiveMeta } from "../../../core/archive/format.ts";
+import { withMeta } from "../../../core/archive/verify.ts";
 import { encode, type Encodable } from "../../../core/codec/msgpack.ts";
 import { type Bytes, concat } from "../../../core/types/bytes.ts";
 import { runCommandLine } from "../../../plugins/cli/command-line.ts";
@@ -66,20 +66,8 @@ function directory(files: Readonly<Record<string, string | Bytes>>): string {
 
 /** The snapshot "plain" with other metadata. */
 async function snapshot(changes: Partial<ArchiveMeta>): Promise<string> {
-  const { crypto, compression } = runtime;
-  const parts: Bytes[] = [];
-  const meta = await readArchive(crypto, archiveIn(readFileSync(plain), compression)(), {
-    onState: (part) => void parts.push(part),
-  });
-  async function* state(): AsyncGenerator<Bytes> {
-    yield* parts;
-  }
-  const pieces: Bytes[] = [];
-  const sha256 = crypto.sha256().update(concat(parts)).digest();
-  for await (const piece of compression.gzip(writeArchive(crypto, { ...meta, ...changes }, sha256, 0, state())))
-    pieces.push(piece);
   const path = join(folder, `${++made}.snap`);
-  writeFileSync(path, concat(pieces));
+  writeFileSync(path, await withMeta(runtime, readFileSync(plain), changes));
   return path;
 }
 

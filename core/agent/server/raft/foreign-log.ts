@@ -2,19 +2,14 @@
  * Protects a data directory that moves between Consul and Proconsul (docs/guides/moving.md). Each
  * program would take the other's folder `raft` for an empty one, and begin an empty cluster.
  */
+import { consulPeersInfo, proconsulMarker } from "../../../config/migration.ts";
 import type { FileStore } from "../../../ports/mod.ts";
 import { text, utf8 } from "../../../types/bytes.ts";
 import { AgentError } from "../../../types/errors.ts";
 import { peersInfoName } from "./recovery.ts";
 
-/** Consul opens this path as its log, and does not start if it is a folder. */
 const consulLog = "raft/raft.db";
 const movedLog = /^raft\.(?:pro)?consul[^/]*(?=\/)/;
-
-/** `consul migrate in` puts the snapshot here, and the server takes it like that of -restore. */
-export const preparedSnapshot = "raft/restore.snap";
-/** Consul's peers.info begins with these words. */
-export const consulPeersInfo = "As of Consul";
 
 /**
  * Returns true if no server has run on this folder `raft`. Rejects with `config-invalid` if it is
@@ -36,8 +31,7 @@ export async function isFirstStart(files: Pick<FileStore, "get" | "list">, isRes
 
 /** Makes Consul refuse this directory until `consul migrate back` has prepared it. */
 export function markAsProconsul(files: Pick<FileStore, "put">): Promise<void> {
-  const explanation = "This is Proconsul's log. Before you start Consul here, run consul migrate back.\n";
-  return files.put(`${consulLog}/README`, utf8(explanation));
+  return files.put(proconsulMarker.name, utf8(proconsulMarker.text));
 }
 
 function refusal(reason: string): AgentError {

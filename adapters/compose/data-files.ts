@@ -1,18 +1,19 @@
 /** Looks into the data directory of a stopped server, for `consul migrate`. */
 import { join, resolve } from "node:path";
+import { decodeCommand } from "../../core/agent/server/raft/fsm.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Host } from "../../core/ports/host.ts";
-import type { LogEntry } from "../../core/ports/storage.ts";
+import { entryCommand, entryNoop } from "../../core/raft/messages.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { WalLog } from "../shared/wal-log.ts";
 import { markName } from "../shared/wal-mark.ts";
 import { saltBytes } from "../shared/wal.ts";
 import { defaultSectorBytes } from "../shared/wal-tear.ts";
-import { builtin } from "./builtin.ts";
-import { type DirectoryLock, lockDirectory, requireUnlocked } from "./directory-lock.ts";
-import { closing, nodeFileSystem, openFile } from "./file-system.ts";
-import { isGranted, optionalText } from "./permissions.ts";
-import { lockName } from "./storage.ts";
+import { builtin } from "../node-api/builtin.ts";
+import { type DirectoryLock, lockDirectory, requireUnlocked } from "../node-api/directory-lock.ts";
+import { closing, nodeFileSystem, openFile } from "../node-api/file-system.ts";
+import { isGranted, optionalText } from "../node-api/permissions.ts";
+import { lockName } from "../node-api/storage.ts";
 
 const fs = builtin<typeof import("node:fs")>("node:fs");
 
@@ -48,14 +49,20 @@ export function dataFiles({ host, clock }: { readonly host: Host; readonly clock
     },
 
     /** Unlike `RaftStore.load`, this takes none of the steps that the log plans. */
-    async readLog(path: string): Promise<readonly LogEntry[]> {
+    async readLog(path: string, after: number) {
       const unused = { salt: () => new Uint8Array(saltBytes), segmentBytes: 0, extendBytes: 0 };
       const log = new WalLog({ path, sectorBytes: defaultSectorBytes, ...unused });
       const names = await host.readDirectory(path);
       const { segments } = WalLog.sort(names);
       if (names.includes(markName)) log.readMark(await host.readFile(join(path, markName)));
       for (const name of segments) log.read(name, await host.readFile(join(path, name)), name === segments.at(-1));
-      return log.open().entries;
+      const entries = log.open().entries.filter(({ index }) => index > after);
+      return entries.map(({ index, term, type, data }) => ({
+        index,
+        term,
+        isNoop: type === entryNoop,
+        command: type === entryCommand ? decodeCommand(data) : undefined,
+      }));
     },
   };
 }

@@ -1,0 +1,13 @@
+/** The files in a data directory by which `consul migrate` and a server understand each other. */
+
+/** `consul migrate in` puts the snapshot here, and the server takes it like that of -restore. */
+export const preparedSnapshot = "raft/restore.snap";
+
+/** Consul's raft/peers.info has these words, and Proconsul's does not. */
+export const consulPeersInfo = "As of Consul";
+
+/** Consul opens raft/raft.db as its log, and does not start if that is a folder. */
+export const proconsulMarker = {
+  name: "raft/raft.db/README",
+  text: "This is Proconsul's log. Before you start Consul here, run consul migrate back.\n",
+} as const;
