@@ -161,8 +161,7 @@ describe("a reader with few permissions", () => {
     const links = async (line: string) => (await rig.read("t", queryOf(line))).rendered;
     const short = await links("links out");
     assert.deepEqual(JSON.stringify(short.answer).match(/db|secret/g), ["db"]);
-    await assert.rejects(links("links OUT2"), /Permission denied/);
-    assert.deepEqual((await links("connect secret")).answer, []);
+    for (const line of ["links OUT2", "connect secret"]) await assert.rejects(links(line), /Permission denied/);
     write(rig, ...times(500, (at) => `register s${at}`));
     const long = links("links out");
     await rig.clock.advance(100);
