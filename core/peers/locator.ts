@@ -12,7 +12,8 @@
  * Invariants
  * - An open link moves only to the same process, or to the address in the configuration.
  * - At any other address than the configuration's, a server must name that address as its own. A
- *   relay to the real server therefore proves nothing.
+ *   relay to the real server therefore proves nothing. A link that reaches the server through a
+ *   relay at the configuration's address moves to the server's own address, even without a claim.
  * - There, a voter must also have a log, with all entries that this server knows it to have had. It
  *   must not have run at the same time as the process before it.
  */
@@ -62,6 +63,7 @@ export class Locator {
   #keptIndex: LogIndex = 0;
   /** The process that last reported, and the index that the ones before it had reached. */
   #process = { life: "", indexBefore: 0 };
+  #lastReport: ServerStatus | undefined;
   #isReplaced = false;
   /** The address at which the server has stopped answering, until there is news from there. */
   #timedOutAt: Address | undefined;
@@ -69,6 +71,7 @@ export class Locator {
   readonly #rivals = new Map<string, number>();
   readonly #probes = new Map<string, ByteStream | undefined>();
   #claimsProbed = 0;
+  #movedAt: Millis = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
   /** The process that the log last warned of. */
   #reported = "";
@@ -106,10 +109,16 @@ export class Locator {
   /**
    * True if a voter has come back with less of the log than it had, and has not caught up since. At
    * the configuration's address it is connected all the same, so that a leader can fill its log.
+   * This holds while the link is down, too, because its votes arrive over another connection.
    */
   get lacksEntries(): boolean {
-    const { report } = this.link;
+    const report = this.#lastReport;
     return this.#location.needsLog === true && report !== undefined && report.lastIndex < this.#process.indexBefore;
+  }
+
+  /** True if the server's last report said that it leaves, even if the link is down by now. */
+  get isLeaving(): boolean {
+    return this.#lastReport?.isLeaving === true;
   }
 
   /**
@@ -161,6 +170,7 @@ export class Locator {
   #onReport(report: ServerStatus, life: string): void {
     const { knownIndex, logger, to } = this.#options;
     const wasWarned = this.#reported === life;
+    this.#lastReport = report;
     this.#rivals.delete(life);
     for (const [rival, reports] of this.#rivals) this.#rivals.set(rival, reports + 1);
     if (life !== this.#process.life) this.#process = { life, indexBefore: Math.max(this.#keptIndex, knownIndex()) };
@@ -192,9 +202,10 @@ export class Locator {
     if (this.#isClosed) return;
     const isOther = (at: Address | undefined): at is Address => at !== undefined && !isSame(at, this.link.at);
     const claimed = (this.#location.claimed ?? []).filter(isOther);
-    // A flood of claims must not keep these two waiting. A handshake alone moves no link: a rolling
+    const advertised = this.link.report && parseAddress(this.link.report.address);
+    // A flood of claims must not keep these waiting. A handshake alone moves no link: a rolling
     // restart would then outrun gossip, from which client agents learn the new addresses.
-    const trusted = [this.#location.configured, claimed.find((at) => isSame(at, this.#caller?.at))].filter(isOther);
+    const trusted = [this.#location.configured, advertised, claimed.find((at) => isSame(at, this.#caller?.at))].filter(isOther);
     if (trusted.length + claimed.length === 0) return;
     for (const at of trusted) void this.#probe(at);
     for (let tries = 0; tries < claimed.length && this.#probes.size < claimsProbedMax + trusted.length; tries++)
@@ -227,15 +238,20 @@ export class Locator {
   #judge(at: Address, hello: Hello): void {
     const { link } = this;
     if (this.#isClosed || isSame(at, link.at)) return;
+    const now = this.#options.clock.monotonic();
+    // The link needs time to open at the server's own address. A relay must not pull it back first.
+    if (hello.report?.address === formatAddress(link.at) && now < this.#movedAt + probeTimeout) return;
     const isConfigured = isSame(at, this.#location.configured);
     let refusal: string | undefined;
     if (link.isOpen && hello.life !== link.life && !isConfigured) this.onRival(hello.life);
     if (!link.isOpen) refusal = isConfigured ? undefined : this.#refusal(at, hello);
     else if (hello.life === link.life) {
-      // One process has two addresses. The one that it advertises counts.
-      if (hello.report?.address !== formatAddress(at)) return;
+      // One process has two addresses. The one that it advertises counts. The link would be
+      // refused there until the leader has filled its log.
+      if (hello.report?.address !== formatAddress(at) || this.lacksEntries) return;
     } else refusal = isConfigured ? this.#refusal(at, hello) : "the first one still answers";
     if (refusal === undefined) {
+      this.#movedAt = now;
       link.setAddress(at);
       this.#search();
     } else if (hello.report?.isLoaded !== false && hello.life !== this.#reported) {

@@ -46,6 +46,12 @@ const greetingTimeout: Millis = 5000;
 const refusalPause: Millis = 60_000;
 /** Requests of one other server that are being answered. */
 const requestsMax = 16_384;
+/**
+ * The servers that are dialed at one time although only gossip names them. Any holder of the gossip
+ * key can invent thousands, and each would take a file descriptor. Further ones take turns.
+ */
+const unprovenMax = 16;
+const unprovenTurn: Millis = 5000;
 
 /**
  * The other side sends a ping now and then (link.ts). After this long without any frame its
@@ -94,6 +100,10 @@ export class Peers {
   readonly #options: PeersOptions;
   #events: PeerEvents = nobody;
   readonly #locators = new Map<NodeId, Locator>();
+  #wanted: ReadonlyMap<NodeId, Location> = new Map();
+  /** Counts the unproven servers that were dialed, so that each one gets a turn. */
+  #turnsGiven = 0;
+  #turnTimer: Timer | undefined;
   /** The connections that other servers have opened. */
   readonly #callers = new Set<Outbox>();
   #stopped = false;
@@ -112,17 +122,23 @@ export class Peers {
   connectTo(peers: ReadonlyMap<NodeId, Location>): void {
     const { streams, nodeId } = this.#options;
     if (this.#stopped || streams === undefined) return;
-    for (const [id, locator] of this.#locators) {
-      if (peers.has(id)) continue;
-      locator.close();
-      this.#locators.delete(id);
-    }
+    this.#wanted = peers;
+    for (const id of this.#locators.keys()) if (!peers.has(id)) this.#disconnect(id);
+    const waiting: (readonly [NodeId, Location])[] = [];
     for (const [id, location] of peers) {
       if (id === nodeId) continue;
       const locator = this.#locators.get(id);
-      if (locator === undefined) this.#locators.set(id, this.#locator(streams, id, location));
-      else locator.update(location);
+      if (locator !== undefined) locator.update(location);
+      else if (location.configured === undefined) waiting.push([id, location]);
+      else this.#locators.set(id, this.#locator(streams, id, location));
     }
+    const free = Math.max(0, unprovenMax - this.#unproven().length);
+    const first = waiting.length > free ? this.#turnsGiven % waiting.length : 0;
+    for (const [id, location] of [...waiting.slice(first), ...waiting.slice(0, first)].slice(0, free)) {
+      this.#locators.set(id, this.#locator(streams, id, location));
+      this.#turnsGiven++;
+    }
+    if (waiting.length > free) this.#turnTimer ??= this.#options.clock.after(unprovenTurn, () => this.#nextTurn());
   }
 
   /** Returns the address of the link to that server. Only that of an open link is proven. */
@@ -143,6 +159,11 @@ export class Peers {
   /** Like {@link Locator.lacksEntries}. */
   lacksEntries(peer: NodeId): boolean {
     return this.#locators.get(peer)?.lacksEntries === true;
+  }
+
+  /** Like {@link Locator.isLeaving}. */
+  isLeaving(peer: NodeId): boolean {
+    return this.#locators.get(peer)?.isLeaving === true;
   }
 
   /** Like {@link Locator.hasTimedOut}. */
@@ -231,8 +252,24 @@ export class Peers {
 
   stop(): void {
     this.#stopped = true;
-    for (const locator of this.#locators.values()) locator.close();
-    this.#locators.clear();
+    this.#turnTimer?.cancel();
+    for (const id of this.#locators.keys()) this.#disconnect(id);
+  }
+
+  #disconnect(peer: NodeId): void {
+    this.#locators.get(peer)?.close();
+    this.#locators.delete(peer);
+  }
+
+  /** The servers that are being dialed only because gossip names them. */
+  #unproven(): readonly NodeId[] {
+    return [...this.#locators.keys()].filter((id) => this.#wanted.get(id)?.configured === undefined && !this.isConnected(id));
+  }
+
+  #nextTurn(): void {
+    this.#turnTimer = undefined;
+    for (const id of this.#unproven()) this.#disconnect(id);
+    this.connectTo(this.#wanted);
   }
 
   #link(peer: NodeId): Link | undefined {

@@ -42,7 +42,7 @@ export interface AutopilotState {
   readonly members: readonly Member[];
   /** The time since which each learner has been healthy. */
   readonly healthySince: ReadonlyMap<NodeId, Millis>;
-  /** Servers that must not be added or demoted now. */
+  /** Servers that must not be added, demoted or removed now. */
   readonly skipped?: ReadonlySet<NodeId>;
   /** Servers that are leaving and still answer. They can confirm the removal of each other. */
   readonly leaving?: ReadonlySet<NodeId>;
@@ -78,7 +78,8 @@ export function nextChange(view: AutopilotState): AutopilotAction | undefined {
   const holders = new Set(live.map(({ address }) => formatAddress(address)));
   for (const { id, address } of servers) {
     const isReplaced = id !== self && present.get(id)?.alive !== true && holders.has(address);
-    if (isReplaced && leavesQuorum(view, [id])) return { change: { kind: "remove", id }, why: "left" };
+    if (isReplaced && view.skipped?.has(id) !== true && leavesQuorum(view, [id]))
+      return { change: { kind: "remove", id }, why: "left" };
   }
   for (const server of servers) {
     const since = view.healthySince.get(server.id);
@@ -181,7 +182,7 @@ export interface AutopilotOptions {
   readonly raft: Pick<LeaderRaft, "servers" | "lastIndex" | "progressOf" | "change">;
   readonly members: Pick<Members, "forceLeave">;
   readonly identities: { servers(): readonly Member[] };
-  readonly peers: Pick<Peers, "isConnected" | "reportOf">;
+  readonly peers: Pick<Peers, "isConnected" | "isLeaving">;
   /** Sends the request `belonging`, which core/agent/server/peer-requests.ts describes. */
   readonly requests: {
     ask(
@@ -338,9 +339,8 @@ export class Autopilot {
         skipped.add(step.change.server.id);
         continue;
       }
-      // Gossip takes seconds to notice that a voter has failed.
       const uncounted = this.#voterUncountedBy(step.change);
-      if (uncounted !== undefined && !this.#votersWithout(uncounted).isQuorum) {
+      if (uncounted !== undefined && !this.#mayLose(uncounted)) {
         skipped.add(uncounted);
         continue;
       }
@@ -359,10 +359,21 @@ export class Autopilot {
     if (clock.monotonic() >= this.#cleanupAt) await this.#cleanUp();
   }
 
-  /** Returns the voter that stops counting with a change, because it is demoted or moves. */
+  /**
+   * Returns true if a voter may stop counting now. This asks the connections, because gossip is
+   * late and can be forged. A link also closes when a server restarts or a certificate changes, so
+   * a voter that was heard a moment ago stays, unless it has said that it leaves.
+   */
+  #mayLose(id: NodeId): boolean {
+    const { nodeId, peers } = this.#options;
+    const mayReconnect = id !== nodeId && !peers.isConnected(id) && !peers.isLeaving(id) && !isSilent(this.#options, id);
+    return !mayReconnect && this.#votersWithout(id).isQuorum;
+  }
+
+  /** Returns the voter that stops counting with a change: it is removed, demoted or moves. */
   #voterUncountedBy(change: MembershipChange): NodeId | undefined {
-    if (change.kind !== "add") return change.kind === "demote" ? change.id : undefined;
     const { raft } = this.#options;
+    if (change.kind !== "add") return raft.servers().find(({ id, voter }) => voter && id === change.id)?.id;
     const { id, address } = change.server;
     const moves = raft.servers().some((server) => server.id === id && server.voter && server.address !== address);
     return moves && raft.servers().some((server) => server.id !== id && server.voter) ? id : undefined;
@@ -370,7 +381,7 @@ export class Autopilot {
 
   #leavingServers(): ReadonlySet<NodeId> {
     const { raft, peers } = this.#options;
-    const isLeaving = (id: NodeId): boolean => peers.reportOf(id)?.isLeaving === true && !isOutOfReach(this.#options, id);
+    const isLeaving = (id: NodeId): boolean => peers.isLeaving(id) && !isOutOfReach(this.#options, id);
     return new Set(raft.servers().flatMap(({ id }) => (isLeaving(id) ? [id] : [])));
   }
 
@@ -460,27 +471,24 @@ export class Autopilot {
       await members.forceLeave(name, false);
     }
     for (const id of unknown) {
-      if (!unknownBefore.has(id)) continue;
+      const isVoter = view.servers.some((server) => server.id === id && server.voter);
+      if (!unknownBefore.has(id) || (isVoter && !this.#mayLose(id))) continue;
       logger.log("info", "Attempting removal of stale server", { id });
       await this.#change({ kind: "remove", id });
     }
   }
 }
 
+type Contacts = Pick<AutopilotOptions, "clock" | "config"> & { readonly raft: Pick<LeaderRaft, "progressOf"> };
+
 /** Only the leader knows this. */
-export function isOutOfReach(
-  {
-    clock,
-    peers,
-    raft,
-    config,
-  }: Pick<AutopilotOptions, "clock" | "peers" | "config"> & { readonly raft: Pick<LeaderRaft, "progressOf"> },
-  id: NodeId,
-): boolean {
+export function isOutOfReach(options: Contacts & { readonly peers: Pick<Peers, "isConnected"> }, id: NodeId): boolean {
+  return options.raft.progressOf(id) !== undefined && (!options.peers.isConnected(id) || isSilent(options, id));
+}
+
+function isSilent({ clock, raft, config }: Contacts, id: NodeId): boolean {
   const progress = raft.progressOf(id);
-  if (progress === undefined) return false;
-  const silence = clock.monotonic() - progress.lastContact;
-  return !peers.isConnected(id) || silence > heartbeatsMissedMax * heartbeatInterval(config);
+  return progress !== undefined && clock.monotonic() - progress.lastContact > heartbeatsMissedMax * heartbeatInterval(config);
 }
 
 /** Returns the settings in the log, or this server's own if the log has none. */

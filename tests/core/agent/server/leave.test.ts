@@ -99,7 +99,7 @@ describe("an operator who takes a server out", () => {
         },
         members: { forceLeave: unused },
         identities: { servers: () => [] },
-        peers: { isConnected: (id) => heard[id] !== Number.NEGATIVE_INFINITY, reportOf: () => undefined },
+        peers: { isConnected: (id) => heard[id] !== Number.NEGATIVE_INFINITY, isLeaving: () => false },
         requests: { ask: unused },
       }),
     };
