@@ -32,7 +32,7 @@ describe("the identity of servers", () => {
     await Promise.all(group.servers.map((server) => group.begin(server)));
     await votersAre(group.servers);
     // The configuration shows a new address one entry before the voter counts there.
-    const lastEntry = new RegExp(`(server moved, updated raft peer.*){${2 * group.servers.length}}`, "s");
+    const lastEntry = new RegExp(`(server confirmed, updated raft peer.*){${group.servers.length}}`, "s");
     await group.said(lastEntry);
 
     await group.kill(await group.leader());
