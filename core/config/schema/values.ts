@@ -26,7 +26,7 @@ export class Values {
   /** All that is wrong with single values. {@link refuseProblems} reports them together. */
   readonly problems: string[] = [];
   /** Templates that find nothing. As in Consul, such a setting counts as empty. */
-  readonly emptyTemplates = new Set<string>();
+  readonly emptyTemplates: Set<string> = new Set();
   readonly #settings: Settings;
   readonly #host: Expander;
   readonly #durations = new Map<string, Millis>();
