@@ -55,7 +55,8 @@ export type Listener = Optional<{
   Services: readonly ({ readonly Name: string } & Headers & Optional<{ Hosts: readonly string[]; TLS: Sds }>)[];
 }>;
 
-export type UpstreamDefaults = Texts<"Name" | "Peer" | "Protocol"> & Optional<{ ConnectTimeoutMs: number }>;
+export type UpstreamDefaults = Texts<"Name" | "Peer" | "Protocol" | "EnvoyListenerJSON" | "EnvoyClusterJSON"> &
+  Optional<{ ConnectTimeoutMs: number }>;
 
 export type JwtDemand = Optional<{ Providers: readonly Texts<"Name">[] }>;
 export type Permission = Optional<{ Action: string; HTTP: HttpMatch; JWT: JwtDemand }>;
@@ -113,6 +114,16 @@ export function storedName(kind: EntryKind, name: string): string {
  */
 export function hashOf(entry: ConfigEntry): bigint {
   return BigInt(`0x${formatHash(hashString(jsonValue(entry)))}`);
+}
+
+/** Whether a service's entry gives its proxies code, or raw configuration that can contain code. */
+export function runsCodeInEnvoy(entry: ConfigEntry): boolean {
+  if (entry.Kind !== "service-defaults") return false;
+  const { Defaults = {}, Overrides = [] } = entry.UpstreamConfig ?? {};
+  return (
+    (entry.EnvoyExtensions ?? []).some(({ Name }) => Name === "builtin/lua" || Name === "builtin/wasm") ||
+    [Defaults, ...Overrides].some((upstream) => upstream.EnvoyListenerJSON || upstream.EnvoyClusterJSON)
+  );
 }
 
 /** The other services to which a router, a splitter or a resolver leads, each once. */

@@ -13,12 +13,14 @@ import { nonExistent } from "../../catalog/model/command-rejected.ts";
 import { isNamed, type ConnectCommand } from "../../catalog/model/connect-records.ts";
 import type { Rows } from "../../catalog/model/rows.ts";
 import { foldedKey } from "../../catalog/tables/table.ts";
-import { type EntryKind, servicesNamedBy } from "../../connect/config-entries.ts";
+import { type EntryKind, runsCodeInEnvoy, servicesNamedBy } from "../../connect/config-entries.ts";
 import { AgentError, unreachable } from "../../types/errors.ts";
 import { permissionsForService } from "../../acl/operations.ts";
 import { sameName } from "../../types/names.ts";
 
 type CatalogReader = Pick<Catalog, "evaluate">;
+
+const meshWrite: Permission = { resource: "mesh", action: "write" };
 
 /**
  * Returns the needs of a command, or its result if it must not be written. Throws
@@ -83,7 +85,11 @@ function needsOfConnect(command: ConnectCommand, rows: Rows): readonly Permissio
     case "configEntryPut": {
       if (command.isCopy) throw onlyForServers("copying a config entry");
       const named = servicesNamedBy(command.entry).map((name): Permission => ({ resource: "service", action: "read", name }));
-      return [...onConfigEntry(command.entry.Kind, command.entry.Name), ...named];
+      return [
+        ...onConfigEntry(command.entry.Kind, command.entry.Name),
+        ...named,
+        ...(runsCodeInEnvoy(command.entry) ? [meshWrite] : []),
+      ];
     }
     case "configEntryDelete":
       if (command.isCopy) throw onlyForServers("copying a config entry");
@@ -115,7 +121,7 @@ function onPreparedQuery(id: string, rows: Rows): readonly Permission[] | undefi
 
 function onConfigEntry(kind: EntryKind, name: string): readonly Permission[] {
   if (kind === "service-intentions") return [toWrite("intention", name)];
-  if (!kind.startsWith("service-")) return [{ resource: "mesh", action: "write" }];
+  if (!kind.startsWith("service-")) return [meshWrite];
   return [toWrite("service", name)];
 }
 

@@ -4,6 +4,7 @@ import { configEntryRoutine } from "../../../plugins/connect/config-entries.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
 import type { QueryOf } from "../../../core/catalog/model/queries.ts";
+import { parseEntry } from "../../../core/connect/entry-rules.ts";
 import { entryKinds } from "../../../core/connect/entry-schema.ts";
 import { sampleEntries } from "../../support/config-entries.ts";
 import { createAgent, createCluster } from "../../support/embedded.ts";
@@ -114,6 +115,21 @@ describe("a token for one service", () => {
     rig.grant("t", "service_prefix::write service:db:deny");
     await assert.rejects(rig.aclStore.write(putDefaults("DB"), options), /Permission denied/);
   });
+
+  const codeForEnvoy = {
+    "a Lua extension": { EnvoyExtensions: [{ Name: "builtin/lua" }] },
+    "a Wasm extension": { envoy_extensions: [{ name: "builtin/ext-authz" }, { name: "builtin/wasm" }] },
+    "a raw listener": { UpstreamConfig: { Defaults: { EnvoyListenerJSON: "{}" } } },
+    "a raw cluster": { UpstreamConfig: { Overrides: [{ Name: "db", EnvoyClusterJSON: "{}" }] } },
+  };
+  for (const [name, fields] of Object.entries(codeForEnvoy))
+    it(`needs mesh:write to put ${name} into its service-defaults`, async () => {
+      const rig = filled();
+      rig.grant("operator", 'service:web:write mesh = "write"');
+      const command = { ...putDefaults("web"), entry: parseEntry({ Kind: "service-defaults", Name: "web", ...fields }) };
+      await assert.rejects(rig.aclStore.write(command, options), /lacks permission 'mesh:write'/);
+      await rig.aclStore.write(command, { token: "operator" });
+    });
 
   it("cannot resolve the defaults of another, nor pose as replication", async () => {
     const { aclStore: guard } = filled();
