@@ -52,7 +52,7 @@ export interface Events {
   readonly changes: readonly Event[];
   /** The index of the service after these changes. 0 if more of them follow. */
   readonly index: LogIndex;
-  /** True once the server has left out an instance that the token may not read. */
+  /** True while the server leaves out an instance that the token may not read. */
   readonly isFiltered: boolean;
   /** Identifies the permissions of the token. They are the same in all replies. */
   readonly permissions: string;

@@ -283,7 +283,8 @@ export class HealthViews {
     if (found !== undefined && found.permissions !== readsEverything) this.#restricted.set(token, true);
     if (found === undefined || found.permissions !== view.permissions || found.meta.index < before) return undefined;
     const deadline = clock.monotonic() + catchUpTimeout;
-    if (await this.#passes(entry, { minIndex: found.meta.index - 1, deadline, cancel })) return found.meta;
+    if (await this.#passes(entry, { minIndex: found.meta.index - 1, deadline, cancel }))
+      return found.meta.isFiltered === view.meta.isFiltered ? found.meta : undefined;
     this.#end(entry, "too-slow");
     return undefined;
   }

@@ -214,6 +214,15 @@ describe("a subscription", () => {
     );
   });
 
+  it("sends the same events for a hidden service whether it exists or not", async () => {
+    const [without, withService] = [serverWith({ hidden: "web" }), serverWith({ hidden: "web" })];
+    for (const port of [1, 2, 3]) withService.apply(register("n", { port }));
+    const [first, second] = [without, withService].map((server) => server.subscribe("web", { Token: "limited" }));
+    await Promise.all([without.settled(), withService.settled()]);
+    assert.deepEqual(second?.atEndOfSnapshot, []);
+    assert.deepEqual(second?.received, first?.received);
+  });
+
   it("makes a server that is behind its client catch up with the leader", async () => {
     const server = serverWith();
     server.apply(register("n", {}));

@@ -1,7 +1,7 @@
 /** The handlers of Health.Subscribe and Health.ServiceIndex (core/endpoints/subscribe.ts). */
 import { anonymous, type Caller } from "../../../acl/acl.ts";
 import { readKey } from "../../../api/read-key.ts";
-import type { Consistency, ReadMeta, ReadOptions, StoreApi } from "../../../api/store.ts";
+import { type Consistency, filteredIf, type ReadMeta, type ReadOptions, type StoreApi } from "../../../api/store.ts";
 import type { Fields } from "../../../codec/fields.ts";
 import type { Encodable } from "../../../codec/msgpack.ts";
 import type { NamedHandler } from "../../../endpoints/dispatch/method.ts";
@@ -29,7 +29,7 @@ import type { LogIndex, Millis } from "../../../types/ids.ts";
 import { type Steps, visitAll } from "../../../types/steps.ts";
 import { requiredPermissions, seesAll } from "../../acl/queries.ts";
 import { type Change, latestOf } from "./feed.ts";
-import { batchesOf } from "./subscriber.ts";
+import { batchesOf, type Progress } from "./subscriber.ts";
 import { Subscriptions, type SubscriptionsOptions } from "./subscriptions.ts";
 
 export interface SubscribeOptions extends Omit<SubscriptionsOptions, "encoding"> {
@@ -70,7 +70,7 @@ class SubscribeHandlers {
    * The subscriptions of tokens that may not read everything, by subject and permissions. Each can
    * tell the index of its instances without looking at those that have not changed.
    */
-  readonly #restricted = new Map<string, Set<() => Promise<LogIndex | undefined>>>();
+  readonly #restricted = new Map<string, Set<() => Promise<ReadMeta | undefined>>>();
   #count = 0;
   #leaderCheck: Timer | undefined;
 
@@ -104,8 +104,7 @@ class SubscribeHandlers {
     await store.fresh(consistency, cancel);
     const caller = await acl.resolve(token, cancel);
     const permissions = permissionsOf(caller, subject);
-    const index = await this.#subscribedIndex(keyOf(subject, permissions));
-    const meta = index === undefined ? await this.#metaOf(subject, caller, { token, cancel }) : store.meta(index);
+    const meta = (await this.#subscribedMeta(keyOf(subject, caller))) ?? (await this.#metaOf(subject, caller, { token, cancel }));
     const fresh = consistency === "stale" ? meta : { ...meta, knownLeader: true, lastContact: 0 };
     return encodeServiceIndex({ meta: fresh, permissions });
   }
@@ -118,48 +117,55 @@ class SubscribeHandlers {
     // A server that has just started must not say that a service is empty.
     await store.fresh("stale", cancel);
     const caller = await acl.resolve(token, cancel);
-    // The work for the feed, and its time, would depend on a service that the caller may not see.
+    // The client then asks without a view, and gets the empty list or the denial of that query.
     if (!caller.authorizer.allows("service", "read", subject.service)) return "hidden";
     const permissions = permissionsOf(caller, subject);
-    let [isFiltered, isInSnapshot, hasEnded] = [false, true, false];
-    const send = (changes: readonly Change[], index: LogIndex): Promise<void> =>
-      push(encodeEvents(changes, { index: isInSnapshot ? 0 : index, isFiltered, permissions }));
-    const key = keyOf(subject, permissions);
-    let ownIndex: (() => Promise<LogIndex | undefined>) | undefined;
+    let hasEnded = false;
+    /** Undefined until the snapshot is complete. */
+    let progress: Progress | undefined;
+    let sent = { index: 0, isFiltered: false, permissions };
+    const isFiltered = (): boolean => caller.accessor !== anonymous.accessor && progress?.isFiltered() === true;
+    const send = (changes: readonly Change[], index: LogIndex): Promise<void> => {
+      sent = { index: progress === undefined ? 0 : index, isFiltered: isFiltered(), permissions };
+      return push(encodeEvents(changes, sent));
+    };
+    const key = keyOf(subject, caller);
+    let ownMeta: (() => Promise<ReadMeta | undefined>) | undefined;
     const served = this.#subscriptions.serve(subject, caller, {
       cancel,
-      onHidden() {
-        isFiltered = caller.accessor !== anonymous.accessor;
-      },
       instances: async (instances) => (instances.length === 0 ? undefined : send(instances, 0)),
-      endOfSnapshot: async (instances, index, { isCurrent, lastChange }) => {
+      endOfSnapshot: async (instances, index, sinceSnapshot) => {
         // The feed's index counts hidden instances, and misses changes that touched none.
         const meta = await this.#metaOf(subject, caller, { token, cancel });
-        isFiltered ||= meta.isFiltered === true;
-        isInSnapshot = false;
+        progress = sinceSnapshot;
         // All views with these permissions must have the index that Health.ServiceIndex tells.
-        const known = (await this.#subscribedIndex(key)) ?? meta.index;
-        const first = isCurrent() ? known : Math.min(index, known);
-        ownIndex = () => lastChange().then((last) => (last === undefined ? undefined : Math.max(first, last)));
+        const known = ((await this.#subscribedMeta(key)) ?? meta).index;
+        const first = sinceSnapshot.isCurrent() ? known : Math.min(index, known);
+        ownMeta = async () => {
+          const last = await sinceSnapshot.lastChange();
+          return last === undefined ? undefined : filteredIf(isFiltered(), store.meta(Math.max(first, last)));
+        };
         if (permissions !== readsEverything && !hasEnded)
-          this.#restricted.set(key, (this.#restricted.get(key) ?? new Set()).add(ownIndex));
+          this.#restricted.set(key, (this.#restricted.get(key) ?? new Set()).add(ownMeta));
         return send(instances, first);
       },
       *update(changes, update) {
         // The last change of an update may be hidden, and its index would reveal it.
         const index = permissions === readsEverything ? update.index : latestOf(changes);
         for (const { batch, isLast } of batchesOf(changes, replyBytes)) yield send(batch, isLast ? index : 0);
+        // The index stays, so that a hidden change wakes no watcher.
+        if (isFiltered() !== sent.isFiltered) yield send([], sent.index);
       },
     });
     return served.finally(() => {
       hasEnded = true;
       const all = this.#restricted.get(key);
-      if (ownIndex !== undefined && all?.delete(ownIndex) && all.size === 0) this.#restricted.delete(key);
+      if (ownMeta !== undefined && all?.delete(ownMeta) && all.size === 0) this.#restricted.delete(key);
     });
   }
 
-  /** The index that the views of these subscriptions have, or are about to get. */
-  #subscribedIndex(key: string): Promise<LogIndex | undefined> | undefined {
+  /** The metadata that the views of these subscriptions have, or are about to get. */
+  #subscribedMeta(key: string): Promise<ReadMeta | undefined> | undefined {
     const [oldest] = this.#restricted.get(key) ?? [];
     return oldest?.();
   }
@@ -199,8 +205,13 @@ function permissionsOf({ authorizer }: Caller, subject: Subject): string {
   return seesAll(authorizer, requiredPermissions(queryOf(subject), false)) ? readsEverything : authorizer.id;
 }
 
-function keyOf({ service, isMesh }: Subject, permissions: string): string {
-  return JSON.stringify([service, isMesh, permissions]);
+function keyOf(subject: Subject, caller: Caller): string {
+  return JSON.stringify([
+    subject.service,
+    subject.isMesh,
+    permissionsOf(caller, subject),
+    caller.accessor === anonymous.accessor,
+  ]);
 }
 
 function* skipAll(items: Iterable<unknown>): Steps<object> {

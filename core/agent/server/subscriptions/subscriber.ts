@@ -4,7 +4,7 @@ import { CancelSource } from "../../../time/cancel-source.ts";
 import type { SharedTurns } from "../../../time/turns.ts";
 import { type Cancel, unlessCancelled } from "../../../types/cancel.ts";
 import type { LogIndex } from "../../../types/ids.ts";
-import { type Change, type Feed, latestOf, type Update } from "./feed.ts";
+import { type Change, type Feed, keyOf, latestOf, type Update } from "./feed.ts";
 
 /** A client may be behind by so many bytes, besides the next update. All subscribers share them. */
 export const backlogBytesMax: number = 8 * 1024 * 1024;
@@ -35,6 +35,8 @@ export interface Progress {
    * there was none since the snapshot, and undefined if the feed cannot tell.
    */
   lastChange(): Promise<LogIndex | undefined>;
+  /** Whether the feed has an instance that the client may not see. */
+  isFiltered(): boolean;
 }
 
 interface SubscriberOptions {
@@ -60,6 +62,8 @@ export class Subscriber {
   #position: Update;
   /** The index of the last change after the snapshot that the client has, or is being sent. */
   #lastSent: LogIndex = 0;
+  /** The last change that was withheld. Undefined while the feed has no hidden instance. */
+  #hidden: Change | undefined;
   #wake: (() => void) | undefined;
 
   constructor(writer: EventWriter, feed: Feed, options: SubscriberOptions) {
@@ -110,12 +114,12 @@ export class Subscriber {
    * updates of that time follow before the end, at which the client applies everything at once.
    */
   async #sendSnapshot(): Promise<void> {
-    const { turns, sees } = this.#options;
+    const { turns } = this.#options;
     const writer = this.#writer;
     const { index } = this.#position;
     let [part, bytes]: [Change[], number] = [[], 0];
     for (const instance of this.#feed.instances.values()) {
-      if (sees(instance)) {
+      if (this.#sees(instance)) {
         part.push(instance);
         bytes += instance.payload.length;
       }
@@ -140,17 +144,35 @@ export class Subscriber {
         if ((await feed.catchUp?.()) !== true || this.#ended.aborted) return undefined;
         let index = this.#lastSent;
         for (let update = this.#position.next; update !== undefined; update = update.next)
-          index = latestOf(update.changes.filter(this.#options.sees), index);
+          index = latestOf(update.changes.filter(this.#sees), index);
         return index;
       },
+      isFiltered: () => this.#isFiltered(),
     };
+  }
+
+  readonly #sees = (change: Change): boolean => {
+    const isVisible = this.#options.sees(change);
+    if (!isVisible) this.#hidden = change;
+    return isVisible;
+  };
+
+  /** Searches the feed only after a hidden instance has left it. */
+  #isFiltered(): boolean {
+    if (this.#hidden === undefined) return false;
+    const { instances } = this.#feed;
+    const known = instances.get(keyOf(this.#hidden));
+    if (known !== undefined && !this.#sees(known)) return true;
+    for (const instance of instances.values()) if (!this.#sees(instance)) return true;
+    this.#hidden = undefined;
+    return false;
   }
 
   async #sendNext(): Promise<void> {
     const before = this.#position.index;
     const update = await this.#next();
     const { changes, index } = update;
-    const seen = changes.filter(this.#options.sees);
+    const seen = changes.filter(this.#sees);
     this.#position = update;
     this.#lastSent = latestOf(seen, this.#lastSent);
     for (const write of this.#writer.update(seen.length === changes.length ? changes : seen, { before, index }))

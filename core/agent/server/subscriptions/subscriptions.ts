@@ -38,13 +38,14 @@ export class Subscriptions {
   }
 
   /** Writes the instances of this server's catalog that `caller` may see, and their changes. */
-  serve(subject: Subject, caller: Caller, writer: EventWriter & { readonly onHidden?: () => void }): Promise<Ending> {
-    const feed = this.#feed(subject, [], (fresh) => this.#catalogFeeds.fill(fresh, subject));
-    const sees = (change: Change): boolean => {
-      const isSeen = isVisible(change, caller, subject);
-      if (!isSeen) writer.onHidden?.();
-      return isSeen;
-    };
+  serve(subject: Subject, caller: Caller, writer: EventWriter): Promise<Ending> {
+    const { authorizer } = caller;
+    // The index of a hidden service, its proxies and the time to encode it would all reveal it.
+    const feed = authorizer.allows("service", "read", subject.service)
+      ? this.#feed(subject, [], (fresh) => this.#catalogFeeds.fill(fresh, subject))
+      : this.#feed(subject, ["hidden"], (empty) => empty.publish(1));
+    const sees = ({ node, service }: Change): boolean =>
+      authorizer.allows("node", "read", node) && authorizer.allows("service", "read", service);
     const subscriber = new Subscriber(writer, feed, { turns: this.#turns, sees });
     const unwatch = this.#options.acl.watch(caller, () => subscriber.end("permissions-changed"));
     return subscriber.run().finally(unwatch);
@@ -80,10 +81,4 @@ export class Subscriptions {
     fill(feed);
     return feed;
   }
-}
-
-/** Proxies reveal their destination, so its name must be visible, too. */
-function isVisible({ node, service }: Change, { authorizer }: Caller, subject: Subject): boolean {
-  if (subject.isMesh && !authorizer.allows("service", "read", subject.service)) return false;
-  return authorizer.allows("node", "read", node) && authorizer.allows("service", "read", service);
 }

@@ -17,8 +17,11 @@ async function subscribed({ isStuck = false } = {}) {
   rig.apply(register("open", {}), register("secret", {}));
   const handlers = new Map(subscribeHandlers({ ...rig, datacenter: "dc1" }));
   const sent: number[] = [];
+  const sentAsFiltered: boolean[] = [];
   const push = async (body: Encodable): Promise<void> => {
-    sent.push((decodeEvents(decode(encode(body))) as Events).index);
+    const { index, isFiltered } = decodeEvents(decode(encode(body))) as Events;
+    sent.push(index);
+    sentAsFiltered.push(isFiltered);
     if (isStuck) await new Promise(() => {});
   };
   const call = async (method: string) => {
@@ -33,16 +36,19 @@ async function subscribed({ isStuck = false } = {}) {
   };
   void call("Health.Subscribe");
   await settled();
+  /** Asks before the subscription has heard of the commands. */
+  const replyAfter = async (commands: readonly Command[]): Promise<Fields> => {
+    if (commands.length > 0) rig.apply(...commands);
+    const reply = call("Health.ServiceIndex");
+    await settled();
+    return reply;
+  };
   return {
     rig,
     sent,
-    /** Asks before the subscription has heard of the commands. */
-    async indexAfter(...commands: readonly Command[]): Promise<number> {
-      if (commands.length > 0) rig.apply(...commands);
-      const reply = call("Health.ServiceIndex");
-      await settled();
-      return (await reply).unsigned("Index");
-    },
+    sentAsFiltered,
+    indexAfter: async (...commands: readonly Command[]) => (await replyAfter(commands)).unsigned("Index"),
+    isFilteredAfter: async (command: Command) => (await replyAfter([command])).flag("ResultsFilteredByACLs"),
   };
 }
 
@@ -77,5 +83,18 @@ describe("the index of a service, for a token with a subscription that hides ins
     for (const chunk of other.catalog.snapshot()) restore.push(chunk);
     restore.finish();
     assert.equal(await indexAfter(), other.catalog.lastIndex);
+  });
+});
+
+describe("ResultsFilteredByACLs of a subscription", () => {
+  it("is set exactly while the service has a hidden instance, and its changes keep the index", async () => {
+    const { sent, sentAsFiltered, isFilteredAfter } = await subscribed();
+    const removal = (node: string): Command => ({ kind: "deregister", node, serviceId: "web", checkId: "", now: 0 });
+    assert.equal(await isFilteredAfter(register("another", {})), true);
+    assert.equal(await isFilteredAfter(removal("another")), true);
+    assert.equal(await isFilteredAfter(removal("secret")), false);
+    assert.equal(await isFilteredAfter(register("secret", {})), true);
+    assert.deepEqual(sentAsFiltered, [true, false, true]);
+    assert.equal(new Set(sent).size, 1);
   });
 });
