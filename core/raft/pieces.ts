@@ -51,6 +51,13 @@ export function cut(command: Bytes, pieceBytes: number = pieceBytesMax): readonl
   return pieces;
 }
 
+/** Whether the entry is a piece of a command, and not its last one. */
+export function isInnerPiece(entry: LogEntry | undefined): boolean {
+  if (entry?.type !== entryPiece || entry.data.length <= headBytes) return false;
+  const view = new DataView(entry.data.buffer, entry.data.byteOffset, headBytes);
+  return view.getUint32(4) + entry.data.length - headBytes < view.getUint32(0);
+}
+
 /**
  * Puts commands together again. Holds at most one incomplete command, of up to
  * {@link commandBytesMax} bytes.

@@ -49,6 +49,7 @@ import {
   type Role,
   type SnapshotPoint,
 } from "./messages.ts";
+import { isInnerPiece } from "./pieces.ts";
 import { flushReads, leaseValid, majorityIsSilent, requestRead, sendHeartbeats } from "./reads.ts";
 import { type Recovered, restoredMembership } from "./recovery.ts";
 import {
@@ -269,7 +270,7 @@ export class RaftMachine implements Machine<RaftInput> {
     entriesMax: number = Number.POSITIVE_INFINITY,
   ): readonly LogEntry[] {
     const { log } = this.#raft;
-    const { applicable } = log;
+    const applicable = this.applicableIndex;
     return log.applied === applicable ? nothing : log.slice(log.applied, applicable, entriesMax, bytesMax);
   }
 
@@ -319,7 +320,12 @@ export class RaftMachine implements Machine<RaftInput> {
   }
   /** The highest index that the state machine may apply now. */
   get applicableIndex(): LogIndex {
-    return this.#raft.log.applicable;
+    const { log, lacksSnapshot } = this.#raft;
+    let index = log.applicable;
+    // No snapshot can be saved within a command. If the leader were lost there, this server could
+    // neither write again nor help to elect the leader whose first entry ends the command.
+    while (lacksSnapshot && index > log.applied && isInnerPiece(log.entryAt(index))) index--;
+    return index;
   }
   get durableIndex(): LogIndex {
     return this.#raft.log.durable;

@@ -18,6 +18,7 @@ import type { LogIndex, Millis } from "../types/ids.ts";
 import { skipPurged, stopParticipating } from "./disk.ts";
 import { decodeConfiguration } from "./membership.ts";
 import type { RaftInput } from "./messages.ts";
+import { isInnerPiece } from "./pieces.ts";
 import type { Progress } from "./progress.ts";
 import { acknowledge, configurationChanged } from "./replication.ts";
 import type { RaftState } from "./state.ts";
@@ -51,8 +52,12 @@ export function onApplied(raft: RaftState, index: LogIndex): void {
  */
 function dropApplied(raft: RaftState): void {
   const { log, limits } = raft;
-  const many = log.applied - log.snapshot >= unwrittenThresholdsMax * limits.snapshotThreshold;
-  if (!many && raft.appliedBytes < limits.snapshotBytesThreshold) return;
+  // Entries on the disk do not count, or a long log alone would demand room for a whole snapshot.
+  const stored = Math.max(log.snapshot, log.durable);
+  const many = log.applied - stored >= unwrittenThresholdsMax * limits.snapshotThreshold;
+  const bytesMax = limits.snapshotBytesThreshold;
+  if (!many && (raft.appliedBytes < bytesMax || log.bytesBetween(stored, log.applied, bytesMax) < bytesMax)) return;
+  if (isInnerPiece(log.entryAt(log.applied))) return;
   raft.lacksSnapshot = true;
   raft.appliedBytes = 0;
   log.snapshotTo(log.applied);
