@@ -102,8 +102,8 @@ export class Sessions {
 const itemOf = (id: string): string => `session/${id}`;
 
 const ttlMultiplier = 2;
-const destroyAttemptsMax = 6;
 const destroyBackoff: Millis = 10_000;
+const destroyBackoffMax: Millis = 60_000;
 
 export interface SessionTimersOptions {
   readonly clock: Clock;
@@ -224,7 +224,7 @@ export class SessionTimers {
     for (let first = this.#byDue.peek(); first !== undefined && first.due <= now && !turns.over; first = this.#byDue.peek()) {
       this.#byDue.remove(first);
       if (first.at <= now) this.#end(first);
-      if (this.#deadlines.get(first.id) === first && first.at < Number.POSITIVE_INFINITY) this.#file(first);
+      if (this.#deadlines.get(first.id) === first) this.#file(first);
     }
     const next = this.#byDue.peek();
     if (next !== undefined) this.#arm(next.due);
@@ -240,13 +240,10 @@ export class SessionTimers {
     deadline.attempts++;
     // The time of the next attempt, if this one fails. When the end of the session is applied, the
     // session is removed here.
-    if (deadline.attempts >= destroyAttemptsMax) deadline.at = Number.POSITIVE_INFINITY;
-    else deadline.at = this.#options.clock.monotonic() + destroyBackoff * 2 ** (deadline.attempts - 1);
+    deadline.at = this.#options.clock.monotonic() + Math.min(destroyBackoff * 2 ** (deadline.attempts - 1), destroyBackoffMax);
     this.#options.logger.log("debug", "Session TTL expired", { session: id });
     this.#options.destroy(id).catch((error: unknown) => {
       this.#options.logger.log("error", "Session destroy failed", { session: id, error: messageOf(error) });
-      // The leader has given up on this session until it is renewed.
-      if (deadline.attempts >= destroyAttemptsMax) deadline.attempts = 0;
     });
   }
 }

@@ -342,7 +342,9 @@ export class Registrations implements LocalApi {
       const message = `The check ${JSON.stringify(checkId)} has nothing to run: its status is set from outside.`;
       throw badRequest(message);
     }
-    return { ...this.checkRuns(checkId), output: this.#options.config().discardCheckOutput ? "" : withBareUrls(output) };
+    const runs = this.checkRuns(checkId);
+    await this.#sent(this.#checkKey(checkId));
+    return { ...runs, output: this.#options.config().discardCheckOutput ? "" : withBareUrls(output) };
   }
 
   setServiceMaintenance(id: string, enable: boolean, reason: string, token = "", permit?: Permit): Promise<boolean> {

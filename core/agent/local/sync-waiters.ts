@@ -31,12 +31,12 @@ interface Waiter {
 export class SyncWaiters {
   /** True from a slow failure or an expired wait until there is a sign of the servers. */
   isOutage = false;
-  readonly #clock: Pick<Clock, "after">;
+  readonly #clock: Pick<Clock, "after" | "monotonic">;
   readonly #isUnsent: (key: string) => boolean;
   readonly #byKey = new Map<string, Set<Waiter>>();
   #latest = 0;
 
-  constructor(clock: Pick<Clock, "after">, isUnsent: (key: string) => boolean) {
+  constructor(clock: Pick<Clock, "after" | "monotonic">, isUnsent: (key: string) => boolean) {
     this.#clock = clock;
     this.#isUnsent = isUnsent;
   }
@@ -51,7 +51,7 @@ export class SyncWaiters {
     return new Promise((resolve) => {
       const waiter: Waiter = { number: ++this.#latest, keys: new Set(keys), resolve, timer: undefined };
       for (const key of keys) this.#byKey.set(key, (this.#byKey.get(key) ?? new Set<Waiter>()).add(waiter));
-      this.#arm(waiter, syncWaitMax);
+      this.#arm(waiter, this.#clock.monotonic() + syncWaitMax);
     });
   }
 
@@ -62,11 +62,11 @@ export class SyncWaiters {
         if (waiter.number <= latest || !this.#isUnsent(key)) this.#drop(waiter, key);
   }
 
-  #arm(waiter: Waiter, left: Millis): void {
+  #arm(waiter: Waiter, deadline: Millis): void {
     waiter.timer = this.#clock.after(outageWaitMax, () => {
-      if (left <= outageWaitMax) this.isOutage = true;
+      if (this.#clock.monotonic() >= deadline) this.isOutage = true;
       if (this.isOutage) for (const key of waiter.keys) this.#drop(waiter, key);
-      else this.#arm(waiter, left - outageWaitMax);
+      else this.#arm(waiter, deadline);
     });
   }
 

@@ -60,6 +60,13 @@ describe("a repair", () => {
     }
   });
 
+  it("returns from the run of a check when the catalog has its new status", async () => {
+    await owner.local.registerCheck({ name: "leader", http: `${server.url}/v1/status/leader`, interval: 1e10 });
+    await owner.api.local.runCheck("leader");
+    const { answer } = await server.api.store.read({ kind: "nodeChecks", node: "Owner" }, { consistency: "stale" });
+    assert.equal(answer.find(({ checkId }) => checkId === "leader")?.status, "passing");
+  });
+
   it("hides a password that reaches beyond the end of the polled output", async () => {
     await owner.local.registerCheck({ name: "long", ttl: 3_600_000 });
     await owner.api.local.updateTtl("long", "passing", `GET http://me:${"secret".repeat(100)}@host/path`);

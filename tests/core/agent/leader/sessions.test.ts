@@ -83,7 +83,7 @@ describe("a session with a TTL", () => {
     assert.equal(sessions.renew("a"), false);
   });
 
-  it("whose end failed six times lives on until it is renewed, and then ends again", async () => {
+  it("whose destruction keeps failing is tried once a minute, and cannot be renewed", async () => {
     let attempts = 0;
     const { sessions, until } = timers(() => {
       attempts++;
@@ -91,9 +91,9 @@ describe("a session with a TTL", () => {
     });
     sessions.add({ id: "a", ttl: "100" });
     await until(2_000_000);
-    assert.equal(attempts, 6);
-    assert.equal(sessions.renew("a"), true);
-    await until(2_000_300);
-    assert.equal(attempts, 7);
+    const before = attempts;
+    assert.equal(sessions.renew("a"), false);
+    await until(2_600_000);
+    assert.equal(attempts - before, 10);
   });
 });

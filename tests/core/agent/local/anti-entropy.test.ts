@@ -568,6 +568,15 @@ describe("a request that waits for anti-entropy", () => {
     assert.equal(await duration(clock, sync.sent(c)), 8000);
   });
 
+  it("ends after 8 s of real time, also if the process is paused for most of it", async () => {
+    const { clock, state, catalog, sync } = await withSlowCatalog();
+    catalog.delay = () => new Promise(() => {});
+    state.updateCheck("c", "critical", "");
+    const sent = sync.sent(c);
+    clock.skip(7000);
+    assert.equal(await duration(clock, sent), 1000);
+  });
+
   it("outlasts a pause and the comparison after it", async () => {
     const { clock, state, catalog, sync } = await withSlowCatalog();
     void sync.pausedFor(() => new Promise((resolve) => clock.after(1000, resolve)));
