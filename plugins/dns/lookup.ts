@@ -220,7 +220,10 @@ export class Lookup {
       const exists = name === "" || endsAnother(name, this.#catalog.dottedQueries(datacenter, settings, question.freshness));
       return this.#withoutRecords(exists, settings);
     }
-    const entries = await inTurns(this.#options.clock, preparedEntries(answer, question.type, settings));
+    const isStaleHere = question.freshness.isStale && isOwn(answer.datacenter, settings);
+    const up = isStaleHere ? answer.instances.filter(this.#localHealth.filter()) : [];
+    const instances = up.length > 0 ? up : answer.instances;
+    const entries = await inTurns(this.#options.clock, preparedEntries({ ...answer, instances }, question.type, settings));
     return this.#instances(withoutLoops(entries, question.labels), question, settings);
   }
 

@@ -206,6 +206,30 @@ describe("a prepared query", () => {
     assert.match(await Promise.race([answer, settle().then(() => "held back by a silent server")]), /^10\./);
   });
 
+  it("with use_cache leaves the instances of failed nodes out of a stale answer", async () => {
+    const on = withInstances(0);
+    const { agent, configure } = on.agent;
+    const instances = ["up", "down"].map((node, at) => ({
+      node: nodeRecord({ node, address: `10.0.0.${at + 1}` }),
+      service: serviceRecord({ node, service: "web", id: "web" }),
+      checks: [],
+    }));
+    const answer = { service: "web", instances, isShuffled: false, dnsTtl: "", datacenter: "dc1", failovers: 0 };
+    on.executor.execute = async () => ({ meta: { index: 0, knownLeader: true, lastContact: 0 }, answer });
+    const clock = new VirtualClock();
+    const values = new FetchedValues(clock);
+    Object.assign(agent, {
+      cache: { fetch: values.fetch.bind(values, "") },
+      cluster: { members: () => [{ name: "down", status: "failed" }] },
+      local: { checks: new Map(), services: new Map() },
+    });
+    configure({ dns: { ...agent.config.dns, useCache: true, serveStaleMaxAge: 60_000 } });
+    assert.equal(addresses(await ask(on, "q.query.consul")), "10.0.0.1 10.0.0.2");
+    on.executor.execute = () => Promise.reject(new AgentError("no-leader", { message: "No cluster leader" }));
+    await clock.advance(30_000);
+    assert.equal(addresses(await ask(on, "q.query.consul")), "10.0.0.1");
+  });
+
   it("with use_cache has the TTL of a stale answer while the servers are away, and ends at serve_stale_max_age", async () => {
     const { on } = executing(true);
     const { agent, configure } = on.agent;
