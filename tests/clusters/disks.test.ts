@@ -223,3 +223,35 @@ describe("a single server", () => {
       assert.match(agent.output, /Exit code/);
     });
 });
+
+describe("a client agent", () => {
+  for (const shortage of ["space", "inodes", "read-only"] as const)
+    it(`starts on a disk that it cannot write, reports its checks, refuses new services, and recovers: ${shortage}`, async (test) => {
+      const disk = await FullDisk.make();
+      test.after(() => disk.remove());
+      if (!disk.isMounted) return test.skip("needs a tmpfs");
+      const server = await RunningAgent.start();
+      test.after(() => server.stop());
+      const args = ["-node=client", "-bind=127.0.0.1", `-data-dir=${disk.folder}`, `-join=127.0.0.1:${server.ports.serfLan}`];
+      const start = async () => {
+        const agent = await RunningAgent.start({ args, ready: /Consul agent running!/ });
+        test.after(() => agent.stop());
+        return agent;
+      };
+      const register = (agent: RunningAgent, Name: string) =>
+        agent.request("PUT", "/v1/agent/service/register", JSON.stringify({ Name, Address: "10.1.2.3", Check: { TTL: "1h" } }));
+      const first = await start();
+      assert.equal((await register(first, "db")).status, 200);
+      first.signal("SIGTERM");
+      await first.ended();
+      await disk.fill(0, shortage);
+
+      const client = await start();
+      assert.equal((await register(client, "web")).status, 500);
+      assert.match((await client.request("PUT", "/v1/agent/check/pass/service:db")).body, /in effect/);
+      await answered(server.ports.http, "/v1/health/service/db?passing", ({ body }) => body.includes("10.1.2.3"));
+      assert.deepEqual(await lookUp(client, "db.service.consul"), ["10.1.2.3"]);
+      await disk.clear(0);
+      assert.equal((await register(client, "web")).status, 200);
+    });
+});
