@@ -4,6 +4,9 @@
  * It is not in the KV store: a token that may write keys could stop the backups there and report
  * them as fresh, and a restore would bring an old record, or that of another cluster. A server
  * learns the record only by asking other servers, so no caller can set it.
+ *
+ * A server at a new address may be a copy that starts another cluster, and must not prune the files
+ * of its original. So it ignores its record. If it has only moved, the others tell it again.
  */
 import { Fields, type RpcMethod, readCall, type ServerContext } from "../../core/agent/extension.ts";
 import {
@@ -26,6 +29,8 @@ export interface Success {
   readonly at: EpochMillis;
 }
 
+type Stored = Success & { readonly address: string };
+
 const file = "snapshot-schedule.json";
 /** The ID becomes part of a path. */
 const clusterForm = /^[0-9a-f]{8}$/;
@@ -42,6 +47,8 @@ const refreshCall = readCall("SnapshotSchedule.Refresh", {}, () => undefined);
 
 interface Options {
   readonly server: ServerContext;
+  /** The address and the server port of this agent's configuration. */
+  readonly address: string;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -112,14 +119,14 @@ export class LastSuccess {
   }
 
   async #keep(success: Success): Promise<void> {
-    const { server, logger } = this.#options;
+    const { server, address, logger } = this.#options;
     await this.get();
     const known = this.#known;
     if (!this.#isCredible(success) || sameData(known, success)) return;
     if (known !== undefined && this.#isCredible(known) && known.at > success.at) return;
     this.#known = success;
     await server.files
-      .put(file, utf8(JSON.stringify(success)))
+      .put(file, utf8(JSON.stringify({ ...success, address })))
       .catch((error: unknown) => logger.log("warn", "cannot store the record of the last snapshot", { error: messageOf(error) }));
   }
 
@@ -128,8 +135,11 @@ export class LastSuccess {
     const { server, logger } = this.#options;
     try {
       const stored = await server.files.get(file);
-      const { cluster = "", name, at } = JSON.parse(stored === undefined ? "{}" : text(stored)) as Partial<Success>;
-      if (typeof name === "string" && typeof at === "number" && clusterForm.test(cluster)) this.#known = { cluster, name, at };
+      const { cluster = "", name, at, address } = JSON.parse(stored === undefined ? "{}" : text(stored)) as Partial<Stored>;
+      if (typeof name !== "string" || typeof at !== "number" || !clusterForm.test(cluster)) return;
+      if (address === this.#options.address) this.#known = { cluster, name, at };
+      else
+        logger.log("warn", "this server has a new address; if all have, the earlier snapshots are no longer pruned", { cluster });
     } catch (error) {
       logger.log("warn", "cannot read the record of the last snapshot", { file, error: messageOf(error) });
     }

@@ -53,7 +53,8 @@ export const snapshotSchedulePlugin: Plugin<Settings | undefined> = {
 
 function setUpServer(context: Context, server: ServerContext): Lifecycle {
   const { config: settings, agent, runtime, logger, extend } = context;
-  const last = new LastSuccess({ server, clock: runtime.clock, logger });
+  const address = `${agent.config.advertiseAddr}:${agent.config.ports.server}`;
+  const last = new LastSuccess({ server, address, clock: runtime.clock, logger });
   for (const method of last.methods()) extend(rpcMethods, method);
   const { datacenter } = agent.config;
   const schedule =

@@ -105,9 +105,12 @@ export class Schedule {
 
   /** Every server reports, so the age also grows while there is no leader. */
   async #reportAge(): Promise<void> {
-    const { clock, metrics } = this.#options.runtime;
+    const { last, runtime } = this.#options;
+    const { clock, metrics } = runtime;
     while (!this.#running.aborted) {
-      const success = await this.#options.last.get();
+      // Otherwise a rolling restart at new addresses could leave no server that knows the ID.
+      if ((await last.cluster()) === undefined) await last.collect();
+      const success = await last.get();
       if (success !== undefined) metrics.gauge("snapshot_schedule.age_seconds").set(this.#secondsSince(success.at));
       await pause(clock, gaugeInterval, this.#running);
     }

@@ -187,13 +187,9 @@ describe("a schedule of snapshots", () => {
         plugins: [targets.plugin],
         config: { node_name: "s", bind_addr, snapshot_schedule: { ...century, interval: "1s", retain } },
       });
-    {
-      await using agent = await start(original, 0, "127.0.0.1");
-      await lastName(agent);
-    }
+    const one = await start(original, 0, "127.0.0.1");
+    const id = idOf(await afterPruning(one).finally(() => one.stop()));
     cpSync(original, copy, { recursive: true });
-    await using one = await start(original, 0, "127.0.0.1");
-    const id = idOf(await afterPruning(one));
     const backups = [...targets.disk().keys()];
     await using other = await start(copy, 1, "127.0.0.2");
     assert.notEqual(idOf(await afterPruning(other)), id);
