@@ -41,6 +41,11 @@ export function dataFiles({ host, clock }: { readonly host: Host; readonly clock
       return self !== undefined && (await fs().promises.stat(path)).uid !== self;
     },
 
+    async isMountPoint(path: string): Promise<boolean> {
+      const own = await fs().promises.lstat(path);
+      return own.isDirectory() && own.dev !== (await fs().promises.stat(`${path}/..`)).dev;
+    },
+
     async readPart(path: string, at: number, length: number): Promise<Bytes> {
       return closing(await openFile(nodeFileSystem, path, "read"), async (file) => {
         const bytes = new Uint8Array(length);

@@ -65,6 +65,8 @@ export interface DataFiles {
   lockHolder(path: string): Promise<string | undefined>;
   /** Whether the file is known to belong to another user. */
   isForeign(path: string): Promise<boolean>;
+  /** Whether the folder is on another file system than its parent. */
+  isMountPoint(path: string): Promise<boolean>;
   /** Returns fewer bytes at the end of the file. */
   readPart(path: string, at: number, length: number): Promise<Bytes>;
   /** Reads Proconsul's folder `wal` from an index on. Changes nothing. Throws `wal-corrupt`. */

@@ -15,7 +15,7 @@ import { Crc64 } from "../migrate/crc64.ts";
 import { type Move, moveDirectory, putFile } from "../migrate/directory.ts";
 import { namesIn } from "../migrate/logs.ts";
 import { Inventory, report, virtualIpsNote } from "../migrate/report.ts";
-import { awaitStepDown, leaderTerm } from "../migrate/save.ts";
+import { awaitStepDown, requireLeader } from "../migrate/save.ts";
 import { fileArgument, ownerOnly, readSnapshotFile, replaceFile, verifySnapshot, warnOfLaterEntries } from "./snapshot.ts";
 
 const check = defineCommand({
@@ -63,7 +63,7 @@ acknowledged ones, and the two commands refuse the snapshot. With ACLs it needs 
     const { context } = call;
     const file = fileArgument(call.args);
     const api = await openApi(call);
-    const term = await leaderTerm(api);
+    const leadership = await requireLeader(api);
     // A missing permission or a full disk must show before any server is stopped.
     const trial = await replaceFile(context, file, await fetchSnapshot(api));
     warnOfLaterEntries(context, trial);
@@ -72,8 +72,11 @@ acknowledged ones, and the two commands refuse the snapshot. With ACLs it needs 
       say(context, `Saved ${file} at index ${trial.meta.index}. This server is its own majority: stop it now, and any others.`);
       return 0;
     }
-    say(context, 'This server leads. Stop all other servers now, with SIGTERM and not with "consul leave". Waiting for that...');
-    const lastCommit = await awaitStepDown(context, api, term);
+    say(
+      context,
+      `This server leads. Stop all other servers now, with ${leadership.signal} and not with "consul leave". Waiting for that...`,
+    );
+    const lastCommit = await awaitStepDown(context, api, leadership);
     const last = await fetchSnapshot(api, { stale: "" });
     const content = await orFail("Error verifying snapshot", withMeta(context, last, { lastCommit }));
     const { meta } = await replaceFile(context, file, content);

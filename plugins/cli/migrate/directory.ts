@@ -88,6 +88,10 @@ async function requireOwnDirectory({ host, files }: Disk, dataDir: string): Prom
     throw new CommandError(`${dataDir} is not the data directory of an agent: it has neither node-id nor serf`);
   if (await files.isForeign(`${dataDir}/${own}`))
     throw new CommandError(`${dataDir}/${own} belongs to another user, who could not read the new files. Run this as that user`);
+  if (names.includes("raft") && (await files.isMountPoint(`${dataDir}/raft`)))
+    throw new CommandError(
+      `${dataDir}/raft is a mount point, which cannot be renamed. Copy the data directory with "cp -a", prepare the copy, replace the contents of this raft with those of the copy's, and remove ${lastSeenName} here`,
+    );
 }
 
 /** Returns the program whose log is in the folder `raft`, if there is one. */

@@ -17,32 +17,46 @@ type LastCommit = NonNullable<ArchiveMeta["lastCommit"]>;
 const pollInterval: Millis = 100;
 const stepDownTimeout: Millis = 15 * 60_000;
 
-/** Returns the term in which the agent leads. Throws if it does not. */
-export async function leaderTerm(api: Api): Promise<number> {
-  const { isLeader, term, leader } = await raftStatus(api);
-  if (isLeader) return term;
+interface Leadership {
+  readonly term: number;
+  readonly peers: number;
+  /** The signal that stops a server with this configuration, and does not make it leave. */
+  readonly signal: "SIGTERM" | "SIGKILL";
+}
+
+/** Throws if the agent is not the leader. */
+export async function requireLeader(api: Api): Promise<Leadership> {
+  const { isLeader, term, peers, leavesOnTerminate, leader } = await raftStatus(api);
+  if (isLeader) return { term, peers, signal: leavesOnTerminate ? "SIGKILL" : "SIGTERM" };
   const where = leader === "" ? '"consul operator raft list-peers" names it' : `its server address is ${leader}`;
   throw new CommandError(`This agent is not the leader. Give the leader's HTTP address with -http-addr; ${where}`);
 }
 
-/** Resolves when the leader of `ledTerm` has stepped down, and has applied all it committed. */
-export async function awaitStepDown({ clock }: CliContext, api: Api, ledTerm: number): Promise<LastCommit> {
+/** Resolves when the leader has stepped down, and has applied all it committed. */
+export async function awaitStepDown({ clock }: CliContext, api: Api, led: Leadership): Promise<LastCommit> {
   for (const deadline = clock.monotonic() + stepDownTimeout; clock.monotonic() < deadline; ) {
-    const { isLeader, lastLogTerm, commitIndex, isApplied } = await raftStatus(api);
-    if (lastLogTerm > ledTerm)
+    const { isLeader, peers, lastLogTerm, commitIndex, isApplied } = await raftStatus(api);
+    if (isLeader && peers < led.peers)
+      throw new CommandError(
+        "A server has left the cluster or was removed. Let it join again, begin again, and stop all other servers at once with SIGKILL",
+      );
+    if (lastLogTerm > led.term)
       throw new CommandError("There was an election meanwhile. Start any server that you have stopped, and begin again");
-    if (!isLeader && isApplied) return { term: ledTerm, index: commitIndex };
+    if (!isLeader && isApplied) return { term: led.term, index: commitIndex };
     await new Promise<void>((resolve) => void clock.after(pollInterval, resolve));
   }
   throw new CommandError(`The server still leads after ${stepDownTimeout / 60_000} minutes. Begin again, and stop the others`);
 }
 
 async function raftStatus(api: Api) {
-  const stats = fieldsOf(fieldsOf(await orFail("Error reading the server's state", api.getJson("/v1/agent/self")))["Stats"]);
+  const self = fieldsOf(await orFail("Error reading the server's state", api.getJson("/v1/agent/self")));
+  const stats = fieldsOf(self["Stats"]);
   const number = (name: string): number => Number(field(stats["raft"], name));
   return {
     isLeader: field(stats["raft"], "state") === "Leader",
     leader: field(stats["consul"], "leader_addr"),
+    leavesOnTerminate: fieldsOf(self["DebugConfig"])["LeaveOnTerm"] === true,
+    peers: number("num_peers"),
     term: number("term"),
     lastLogTerm: number("last_log_term"),
     commitIndex: number("commit_index"),

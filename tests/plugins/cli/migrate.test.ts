@@ -153,6 +153,12 @@ describe("consul migrate in", () => {
     assert.match((await consul(argv, { context: { dataFiles: foreign } })).output, /belongs to another user/);
   });
 
+  it("says already with -dry-run what to do if the folder raft is a mount point", async () => {
+    const mounted = async () => ({ ...dataFiles(runtime), isMountPoint: async () => true });
+    const argv = ["migrate", "in", "-dry-run", `-data-dir=${ofConsul()}`, plain];
+    assert.match((await consul(argv, { context: { dataFiles: mounted } })).output, /raft is a mount point.*prepare the copy/s);
+  });
+
   it("needs -partial for a snapshot with peerings, and names the virtual IPs that it leaves behind", async () => {
     const dataDir = ofConsul();
     assert.match((await migrate("in", dataDir, recorded("mesh"))).output, /peerings \(1\).*-partial/);
