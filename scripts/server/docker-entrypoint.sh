@@ -39,6 +39,15 @@ names_configuration() {
   return 1
 }
 
+# The volume may also hold lost+found, backups or the files of other programs, which keep their owner.
+own_data_directory() {
+  chown -h "$uid:$gid" "${data%/}"
+  for name in node-id raft 'raft.*' serf services checks 'proconsul.*' acl-tokens.json acl-bootstrap-reset \
+    join-codes follow snapshot-schedule.json 'server_metadata.json*'; do
+    find "${data%/}" -mindepth 1 -maxdepth 1 -name "$name" -exec chown -hR "$uid:$gid" {} +
+  done
+}
+
 [ $# -gt 0 ] || set -- agent -dev -client 0.0.0.0
 
 # HashiCorp's image adds no folders to `consul agent`. Such a command may choose one of several
@@ -79,7 +88,7 @@ if [ "$(id -u)" = 0 ] && [ -z "${CONSUL_DISABLE_PERM_MGMT+set}" ]; then
   # A new bind mount belongs to root. The files of the configuration keep their owner, because they
   # are often the host's own. A failure is no reason to stop: the folder may be usable as it is.
   mkdir -p "$data" "$config"
-  if [ "$1" = consul ]; then chown -hR "$uid:$gid" "${data%/}" || true; fi
+  if [ "$1" = consul ]; then own_data_directory || true; fi
   if [ -w "$config" ]; then chown -h "$uid:$gid" "${config%/}" || true; fi
 fi
 
