@@ -94,7 +94,7 @@ export function byPrecedence(left: Ends, right: Ends): number {
   return precedenceOf(right) - precedenceOf(left) || byName("source") || byName("destination");
 }
 
-/** "DENY default/web => default/db (ID: …, Precedence: 9)" */
+/** "default/web => default/db (ID: …, Precedence: 9, Action: DENY)" */
 export function intentionText(intention: Intention): string {
   const { id, source, destination, action, permissions } = intention;
   const ends = `${source.namespace}/${source.name} => ${destination.namespace}/${destination.name}`;
