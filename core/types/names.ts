@@ -7,6 +7,13 @@
 /** Go maps each character by itself. JavaScript makes two of İ, and looks at what follows Σ. */
 const irregular = /[İΣ\p{Cs}]/gu;
 const regular: Readonly<Record<string, string>> = { İ: "i", Σ: "σ" };
+/**
+ * The ranges with all capital letters of Unicode 15, which Go has. Runtimes differ in the later
+ * letters that they know, and servers that disagreed about a name would not have the same rows.
+ */
+const capitals =
+  /[A-Z\u00c0-\u024e\u0370-\u0556\u10a0-\u10c5\u10c7\u10cd\u13a0-\u13f5\u1c90-\u1cba\u1cbd-\u1cbf\u1e00-\u1ffc\u2126-\u2183\u24b6-\u24cf\u2c00-\u2cf2\ua640-\ua69a\ua722-\ua7c9\ua7d0\ua7d6\ua7d8\ua7f5\uff21-\uff3a\u{10400}-\u{10427}\u{104b0}-\u{104d3}\u{10570}-\u{10595}\u{10c80}-\u{10cb2}\u{118a0}-\u{118bf}\u{16e40}-\u{16e5f}\u{1e900}-\u{1e921}]+/gu;
+const beyondAscii = /[\u0080-\uffff]/;
 
 /**
  * Returns the name in lower case, as Go's `strings.ToLower` does. The result has the same length,
@@ -16,10 +23,13 @@ export function foldedName(name: string): string {
   // Most names need no change, and one look at them is quicker than the platform's calls.
   for (let at = 0; at < name.length; at++) {
     const code = name.charCodeAt(at);
-    if (code > 0x7f || (code >= 0x41 && code <= 0x5a))
-      return name.replace(irregular, (character) => regular[character] ?? "\ufffd").toLowerCase();
+    if (code > 0x7f || (code >= 0x41 && code <= 0x5a)) return beyondAscii.test(name) ? foldedUnicode(name) : name.toLowerCase();
   }
   return name;
+}
+
+function foldedUnicode(name: string): string {
+  return name.replace(irregular, (character) => regular[character] ?? "\ufffd").replace(capitals, (run) => run.toLowerCase());
 }
 
 export function sameName(left: string, right: string): boolean {

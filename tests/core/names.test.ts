@@ -7,6 +7,12 @@ describe("equal names", () => {
     assert.equal(sameName("ß", "ss"), false);
   });
 
+  it("follow Unicode 15, whichever version the runtime has", () => {
+    const characters = Array.from({ length: 0x20000 }, (_, code) => String.fromCodePoint(code));
+    assert.equal(characters.filter((one) => ![one, "\ufffd"].includes(foldedName(one))).length, 1433);
+    assert.equal(foldedName("A\u1c89\ua7ce\u{16ea0}"), "a\u1c89\ua7ce\u{16ea0}");
+  });
+
   it("are one key of a map, which has the latest spelling", () => {
     const map = new NameMap([["key", 1]]);
     map.set("\u212aey", 2);
