@@ -16,6 +16,7 @@
  *   - A UDP answer is never longer than the client accepts.
  *   - Names that do not exist leave nothing in the store.
  */
+import { coverIpv6Loopback } from "../../core/plugin/ipv6-loopback.ts";
 import type { ListenAddress } from "../../core/config/config.ts";
 import { type Lifecycle, type Plugin, type PluginContext, queryExecutors } from "../../core/plugin/plugin.ts";
 import type { Address, ByteStream, Datagrams, DatagramSocket, Packet, StreamListener } from "../../core/ports/mod.ts";
@@ -57,14 +58,18 @@ export const dnsPlugin: Plugin = {
           descriptorsMax: runtime.host?.fileDescriptorsMax(),
           answer: (packet, host) => server.answer(packet, "tcp", host),
         });
-        for (const at of agent.config.dnsAddrs) {
-          const [udp, tcp] = await openBoth(withPort(at), {
+        const listen = async (at: Address): Promise<Address> => {
+          const [udp, tcp] = await openBoth(at, {
             udp: (address) => bind(datagrams, address, server),
             tcp: (address) => streams.listen(address, (stream) => connections.accept(stream)),
           });
           listening.push(udp, tcp);
-          context.announce("dns", udp.local, ["udp", "tcp"]);
-        }
+          return udp.local;
+        };
+        const bound: Address[] = [];
+        for (const at of agent.config.dnsAddrs) bound.push(await listen(withPort(at)));
+        for (const at of bound) context.announce("dns", at, ["udp", "tcp"]);
+        await coverIpv6Loopback(bound, logger, listen);
         for (const at of agent.config.dnsTlsAddrs) {
           if (tls === undefined)
             throw new AgentError("config-invalid", { message: `The runtime "${name}" has no TLS: set ports.dns_tls to -1` });

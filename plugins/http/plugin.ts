@@ -14,6 +14,7 @@
  * (`headerBytesMax`), connections per client (`http_max_conns_per_client`) and remembered targets
  * (`hotTargetsMax`). The core limits waiting requests and renderings.
  */
+import { coverIpv6Loopback } from "../../core/plugin/ipv6-loopback.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";
 import { connectionsMax, type ListenAddress } from "../../core/config/config.ts";
 import type { Lifecycle, Plugin, PluginContext } from "../../core/plugin/plugin.ts";
@@ -55,15 +56,17 @@ class HttpService implements Lifecycle {
   }
 
   async start(): Promise<void> {
-    const { agent } = this.#context;
+    const { agent, announce, logger } = this.#context;
     const api = { ...apiContext(this.#context), closing: this.#closing };
     const app = createApp(api, this.#context.extensions(httpRoutes));
     this.#app = app;
     const middleware = this.#context.extensions(httpMiddleware);
     const handle: HttpApp["handle"] =
       middleware.length === 0 ? (request) => app.handle(request) : withMiddleware(api, app, middleware);
-    for (const at of agent.config.httpAddrs) await this.#listen("http", at, app, handle);
-    for (const at of agent.config.httpsAddrs) await this.#listen("https", at, app, handle);
+    for (const at of agent.config.httpAddrs) announce("http", await this.#listen("http", at, app, handle));
+    const bound = this.#listeners.map(({ local }) => local);
+    await coverIpv6Loopback(bound, logger, (at) => this.#listen("http", at, app, handle));
+    for (const at of agent.config.httpsAddrs) announce("https", await this.#listen("https", at, app, handle));
   }
 
   async stop(deadline: Millis): Promise<void> {
@@ -79,7 +82,7 @@ class HttpService implements Lifecycle {
     throw new AgentError("not-supported", { message: `${redact(request.target)} streams its answer` });
   }
 
-  async #listen(scheme: "http" | "https", at: ListenAddress, app: HttpApp, handle: HttpApp["handle"]): Promise<void> {
+  async #listen(scheme: "http" | "https", at: ListenAddress, app: HttpApp, handle: HttpApp["handle"]): Promise<ListenAddress> {
     const { agent, runtime } = this.#context;
     const server = runtime.httpServer as HttpServer;
     const tls = () => ({ ...agent.tls.serving("https"), timeout: agent.config.limits.httpsHandshakeTimeout });
@@ -93,7 +96,7 @@ class HttpService implements Lifecycle {
       limits: { headerBytesMax, connectionsPerClientMax: () => connectionsMax(agent.config.limits.httpMaxConnsPerClient) },
     });
     this.#listeners.push(listener);
-    this.#context.announce(scheme, listener.local);
+    return listener.local;
   }
 }
 

@@ -17,12 +17,13 @@ async function asOtherUser(...command: readonly string[]): Promise<string> {
   return stdout;
 }
 
-/** Prints each way in which one of the given ports can be bound. */
+/** Prints each way in which one of the given ports can be bound at one of the given hosts. */
 const bindAll = `
   use Socket qw(:all);
   my %types = (udp => SOCK_DGRAM, tcp => SOCK_STREAM);
+  my @hosts = split / /, shift;
   for my $port (@ARGV) { for my $type (sort keys %types) { for my $options (0 .. 3) {
-    for my $host ("0.0.0.0", "127.0.0.1", "127.0.0.5", "127.9.9.9", "::ffff:127.0.0.1") {
+    for my $host (@hosts) {
       my $family = $host =~ /:/ ? AF_INET6 : AF_INET;
       socket(my $socket, $family, $types{$type}, 0) or next;
       setsockopt($socket, SOL_SOCKET, SO_REUSEADDR, $options & 1);
@@ -58,13 +59,20 @@ describe("another user of an agent's machine", needs, () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  it("cannot bind any port of the agent, at any address and with any option", async () => {
+  it("cannot bind any port of the agent, at any IPv4 address and with any option", async () => {
     // The agent opens a further socket for an address at which it is asked.
     await run("dig", ["@127.0.0.5", "-p", `${agent.ports.dns}`, "+tries=1", "consul.service.consul"]).catch(() => undefined);
     const { http, dns, server, serfLan, serfWan } = agent.ports;
-    const bound = await asOtherUser("perl", "-e", bindAll, ...[http, https, server, dns, serfLan, serfWan].map(String));
+    const hosts = "0.0.0.0 127.0.0.1 127.0.0.5 127.9.9.9 ::ffff:127.0.0.1";
+    const bound = await asOtherUser("perl", "-e", bindAll, hosts, ...[http, https, server, dns, serfLan, serfWan].map(String));
     // The agent does not use UDP at these three.
     assert.deepEqual(new Set(bound.trim().split("\n")), new Set([`udp ${http}`, `udp ${https}`, `udp ${server}`]));
+  });
+
+  it("cannot bind the ports of HTTP and DNS at ::1, which clients of localhost try first", async () => {
+    const { http, dns } = agent.ports;
+    const bound = await asOtherUser("perl", "-e", bindAll, "::1", `${http}`, `${dns}`);
+    assert.equal(bound.replaceAll(`udp ${http}\n`, ""), "");
   });
 
   it("cannot change any file of the agent, and reads only its process ID and public certificate", async () => {
