@@ -71,14 +71,15 @@ export function permissionsToRegisterService(holder: Holder, definition: Service
   return [
     ...permissionsForService({ ...definition, id, service: definition.name }),
     ...(holder.local.services.has(id) ? [servicePermission(holder, "write", id)] : []),
-    ...checkIdsOf(definition).flatMap((checkId) => toTakeCheckId(holder, checkId)),
+    ...checkIdsOf(definition).flatMap((checkId) => toTakeCheckId(holder, { id: checkId, serviceId: id })),
     ...definition.checks.flatMap((check) => toAlias(holder, check)),
   ];
 }
 
 /** An unknown service may be registered later, so its check needs the node's permission. */
 export function permissionsToRegisterCheck(holder: Holder, check: CheckDefinition): readonly Permission[] {
-  return [toWriteOwner(holder, check.serviceId), ...toTakeCheckId(holder, check.id || check.name), ...toAlias(holder, check)];
+  const ids = { id: check.id || check.name, serviceId: check.serviceId };
+  return [toWriteOwner(holder, check.serviceId), ...toTakeCheckId(holder, ids), ...toAlias(holder, check)];
 }
 
 /** An alias quotes the checks of its target. The servers test the token only for another node. */
@@ -91,8 +92,10 @@ function toWriteOwner(holder: Holder, serviceId: string): Permission {
   return holder.local.services.has(serviceId) ? servicePermission(holder, "write", serviceId) : nodePermission(holder, "write");
 }
 
-function toTakeCheckId(holder: Holder, id: string): readonly Permission[] {
-  if (holder.local.checks.has(id)) return [checkPermission(holder, "write", id)];
+function toTakeCheckId(holder: Holder, { id, serviceId }: Pick<CheckDefinition, "id" | "serviceId">): readonly Permission[] {
   const owner = reservedFor(id);
-  return owner === undefined ? [] : [toWriteOwner(holder, owner)];
+  // A check of another service would outlast the owner, and block the next service with that ID.
+  const ifForeign = sameName(owner ?? serviceId, serviceId) ? [] : [nodePermission(holder, "write")];
+  if (holder.local.checks.has(id)) return [checkPermission(holder, "write", id), ...ifForeign];
+  return owner === undefined ? [] : [toWriteOwner(holder, owner), ...ifForeign];
 }

@@ -430,9 +430,11 @@ export class Registrations implements LocalApi {
       const ttlStates = (await persisted?.ttlStates()) ?? [];
       const kept = new Map(this.#state.services);
       const obsolete = this.#applyFiles(this.#acceptFiles(""));
-      for (const check of checks) this.#loadKeptCheck(check, kept, obsolete);
+      const disowned = new Set(checks.filter((check) => this.#isDisowned(check, kept)).map(({ id }) => id));
+      obsolete.checks.push(...disowned);
+      for (const check of checks) if (!disowned.has(check.id)) this.#loadKeptCheck(check, obsolete);
       this.#savesTtlStates = false;
-      for (const [id, state] of ttlStates) this.#loadTtlState(id, state);
+      for (const [id, state] of ttlStates) if (!disowned.has(id)) this.#loadTtlState(id, state);
       this.#savesTtlStates = persisted !== undefined;
       forget(files, obsolete);
       this.#runner?.resume();
@@ -526,8 +528,10 @@ export class Registrations implements LocalApi {
       this.#removeService(id);
     }
     for (const [id, { check, isFromFile }] of [...checks]) {
-      const defined = files.checks.get(id)?.id;
-      const isGone = defined === undefined ? isFromFile || disowned.has(id) || !this.#hasOwner(check) : defined !== id;
+      const defined = files.checks.get(id);
+      // A file's check must not begin with a status that another service has set.
+      const isDisowned = disowned.has(id) || (!isFromFile && this.#changesOwner(check.serviceId, (defined ?? check).serviceId));
+      const isGone = isDisowned || (defined === undefined ? isFromFile || !this.#hasOwner(check) : defined.id !== id);
       if (!isFromFile && (isGone || defined !== undefined)) obsolete.checks.push(id);
       if (isGone) this.#removeCheck(id);
     }
@@ -563,11 +567,19 @@ export class Registrations implements LocalApi {
     files.forgetService(fields.id);
   }
 
-  /** `kept` are the services of the data directory, before those of the files replaced any. */
-  #loadKeptCheck(definition: CheckDefinition, kept: ReadonlyMap<string, LocalService>, obsolete: Obsolete): void {
-    const owner = this.#state.services.get(definition.serviceId)?.service.service ?? "";
-    const formerOwner = kept.get(definition.serviceId)?.service.service ?? owner;
-    if (this.#state.checks.has(definition.id) || !this.#hasOwner(definition) || this.#changesOwner(formerOwner, owner)) {
+  /**
+   * True if the files give a kept check's ID, or that of its service, to another owner. `kept` are
+   * the services of the data directory, before those of the files replaced any.
+   */
+  #isDisowned({ id, serviceId }: CheckDefinition, kept: ReadonlyMap<string, LocalService>): boolean {
+    const owner = this.#state.services.get(serviceId)?.service.service ?? "";
+    const formerOwner = kept.get(serviceId)?.service.service ?? owner;
+    const definedFor = this.#state.checks.get(id)?.check.serviceId ?? serviceId;
+    return this.#changesOwner(formerOwner, owner) || this.#changesOwner(serviceId, definedFor);
+  }
+
+  #loadKeptCheck(definition: CheckDefinition, obsolete: Obsolete): void {
+    if (this.#state.checks.has(definition.id) || !this.#hasOwner(definition)) {
       obsolete.checks.push(definition.id);
       return;
     }

@@ -336,6 +336,35 @@ describe("a service of a file", () => {
       assert.deepEqual([[...state.services.keys()], [...state.checks.keys()]], [["db"], []]);
     });
 
+  for (const id of ["web", "db"]) {
+    const planted = { ...noCheck, id: "service:db", serviceId: id, ttl: 10_000, status: "passing" } as const;
+    const config = () => ({ services: [{ ...web, id: "db", name: "db" }], acl: { isEnabled: true } as AgentConfig["acl"] });
+
+    it(`takes no status from the check of another service with the ID ${id} at a reload`, async () => {
+      const { state, registrations } = registrationsOver(new VirtualClock(), undefined, config);
+      await registrations.registerService({ ...web, id, checks: [planted] });
+      await registrations.reloadAll();
+      assert.equal(state.checks.get(planted.id)?.check.status, "critical");
+    });
+
+    it(`takes no status from the check of another service with the ID ${id} at a restart`, async () => {
+      const nothing = async (): Promise<void> => {};
+      const persisted: Partial<Persisted> = {
+        services: async () => [{ ...web, id }],
+        checks: async () => [planted],
+        ttlStates: async () => new Map([[planted.id, { status: "passing", output: "", expires: () => Number.MAX_VALUE }]]),
+        forgetService: nothing,
+        forgetCheck: nothing,
+      };
+      const { registrations } = registrationsOver(new VirtualClock(), persisted, config);
+      const updated: string[] = [];
+      const updateTtl = (checkId: string) => updated.push(checkId);
+      registrations.attach({ update: nothing, resume: nothing, definitionOf: () => planted, updateTtl } as never);
+      await registrations.loadAll();
+      assert.deepEqual(updated, []);
+    });
+  }
+
   it("takes a sidecar from the API with it when it goes", async () => {
     let services: readonly ServiceDefinition[] = [];
     const ports = { sidecarMin: 21_000, sidecarMax: 21_255 } as AgentConfig["ports"];
