@@ -516,12 +516,7 @@ export const identityMutations: readonly Mutation[] = [
     'if (this.#answering(id) !== undefined) return described(known, "alive");',
     "",
   ),
-  one(
-    "the catalog believes gossip",
-    "core/agent/leader/reconcile.ts",
-    "this.#options.identities.objection(member, reaped) ?? ",
-    "",
-  ),
+  one("the catalog believes gossip", "core/agent/leader/reconcile.ts", "identities.objection(member, reaped) ?? ", ""),
   one("a clone may register", "core/agent/server/raft/raft-node.ts", "this.#identities?.refusalOf(command)", "undefined"),
   one("a client drops a server that answers", "core/agent/client/server-list.ts", "isDue() && (await ping(server))", "false"),
 ];

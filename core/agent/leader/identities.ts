@@ -9,7 +9,7 @@
  */
 import type { Member } from "../../api/cluster.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
-import type { Command } from "../../catalog/model/commands.ts";
+import type { Command, RegisterCommand } from "../../catalog/model/commands.ts";
 import type { NodeRecord } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { formatIp, parseIp } from "../../go/ip.ts";
@@ -23,10 +23,13 @@ import { isOutOfReach } from "./autopilot.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
 import { sameName } from "../../types/names.ts";
 
+/** Every agent, also Consul's, registers its node with this key in its metadata. */
+export const agentMetaKey = "consul-network-segment";
+
 export interface IdentitiesOptions {
   readonly clock: Clock;
   readonly nodeId: NodeId;
-  readonly config: Pick<AgentConfig, "datacenter" | "nodeName" | "readReplica" | "raftMultiplier" | "devMode">;
+  readonly config: Pick<AgentConfig, "datacenter" | "nodeName" | "readReplica" | "raftMultiplier" | "devMode" | "acl">;
   readonly catalog: Pick<Catalog, "nodeNamed" | "nodeWithId">;
   readonly raft: Pick<LeaderRaft, "servers" | "progressOf">;
   readonly members: Pick<Members, "members" | "self">;
@@ -99,13 +102,26 @@ export class Identities {
 
   /** Returns the reason why a command would take the identity of a live node, or undefined. */
   refusalOf(command: Command): string | undefined {
-    if (command.kind === "register") return this.#conflict(command);
+    if (command.kind === "register") return this.#conflict(command) ?? this.#misplacement(command);
     if (command.kind !== "txn") return undefined;
     for (const op of command.ops) {
       const conflict = op.on === "node" && (op.verb === "set" || op.verb === "cas") ? this.#conflict(op.node) : undefined;
       if (conflict !== undefined) return conflict;
     }
     return undefined;
+  }
+
+  /**
+   * An agent sends a service without updating its node. Gossip may have put another member's node
+   * under that name, whose address would then get the service's traffic.
+   */
+  #misplacement(command: RegisterCommand): string | undefined {
+    const { catalog, config } = this.#options;
+    const isFromAgent = command.id !== "" && command.nodeMeta?.[agentMetaKey] !== undefined;
+    if (!config.acl.isEnabled || !isFromAgent || !command.skipNodeUpdate || command.service === undefined) return undefined;
+    const node = catalog.nodeNamed(command.node);
+    if (node === undefined || fits(command, node)) return undefined;
+    return `The catalog has the node ${node.node} (${node.address}), so ${command.node} (${command.address}) cannot add a service to it. The agent must first register its node with its agent token`;
   }
 
   #conflict(claim: Claim): string | undefined {

@@ -25,9 +25,9 @@ import type { Millis } from "../../types/ids.ts";
 import type { Members } from "../members/members.ts";
 import { hasReplicaTag, isAgent } from "../members/servers.ts";
 import { lonelyMember } from "../members/tags.ts";
-import { type Identities, isSameHost } from "./identities.ts";
+import { agentMetaKey, type Identities, isSameHost } from "./identities.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
-import { foldedName } from "../../types/names.ts";
+import { foldedName, sameName } from "../../types/names.ts";
 
 const interval: Millis = 60_000;
 /** The time to the next pass if gossip did not know all nodes. They have this long to come back. */
@@ -39,8 +39,6 @@ const postponedMax = 256;
 const unconfirmedServer = "no connection confirms that it is a server";
 /** The ID of the check that the leader keeps for each member. */
 const serfHealthId = "serfHealth";
-/** Every agent, also Consul's, registers its node with this key in its metadata. */
-const agentMetaKey = "consul-network-segment";
 
 export interface ReconciliationOptions {
   readonly clock: Clock;
@@ -190,7 +188,7 @@ export class Reconciliation {
   }
 
   async #reconcile({ member, reaped }: News): Promise<void> {
-    const { logger, config } = this.#options;
+    const { logger, config, identities } = this.#options;
     if (!isAgent(member.tags["role"]) || member.tags["dc"] !== config.datacenter) {
       logger.log("warn", "skipping reconcile of node", { member: member.name });
       return;
@@ -198,8 +196,33 @@ export class Reconciliation {
     const news = { member, reaped };
     // Older news must not come back during the write, and replace this.
     this.#postponed.get(member.name)?.timer.cancel();
-    const objection = this.#options.identities.objection(member, reaped) ?? (await this.#follow(news));
+    const rivals = this.#rivalsOf(news);
+    for (const { name } of rivals) if (this.#isOnlyOfGossip(name)) await this.#deregister(name, "contested");
+    const rival = identities.isServer(member) ? undefined : rivals[0];
+    const contest = rival && `the member ${rival.name} claims its name or ID, too. An agent token decides between them`;
+    const objection = identities.objection(member, reaped) ?? contest ?? (await this.#follow(news));
     this.#postpone(news, objection);
+  }
+
+  /**
+   * Returns the other live members with the name or ID of a member that has no node. To have come
+   * first proves nothing, because a forged leave frees both until it is refuted. So with ACLs,
+   * gossip gives the node to none of them, unless one is a confirmed server.
+   */
+  #rivalsOf({ member, reaped }: News): readonly Member[] {
+    const { config, members } = this.#options;
+    if (!config.acl.isEnabled || reaped || member.status !== "alive" || this.#isKnown(member.name)) return [];
+    const id = idOf(member);
+    const collides = (other: Member): boolean => sameName(other.name, member.name) || (id !== "" && sameName(idOf(other), id));
+    const isLive = ({ status }: Member): boolean => status === "alive" || status === "leaving";
+    return members.members("lan").filter((other) => other.name !== member.name && isLive(other) && collides(other));
+  }
+
+  /** True if no token has registered the node, or a service on it. */
+  #isOnlyOfGossip(node: string): boolean {
+    if (!this.#isKnown(node)) return false;
+    const { answer } = this.#options.catalog.evaluate({ kind: "nodeServices", node });
+    return answer?.services.length === 0 && answer.node.meta?.[agentMetaKey] === undefined;
   }
 
   /** Returns the reason why all or a part of the news must wait, or undefined. */
@@ -260,7 +283,7 @@ export class Reconciliation {
     await this.#register(member, undefined, serfHealth("critical"));
   }
 
-  async #deregister(name: string, reason: "left" | "reaped"): Promise<void> {
+  async #deregister(name: string, reason: "left" | "reaped" | "contested"): Promise<void> {
     const { config, logger, raft, clock } = this.#options;
     if (name === config.nodeName) {
       logger.log("warn", "deregistering self should be done by follower", { name });
@@ -303,7 +326,8 @@ export class Reconciliation {
       address: member.address,
       datacenter: config.datacenter,
       taggedAddresses: before?.taggedAddresses,
-      nodeMeta: before?.meta,
+      // Another member must not look as if a token had registered it.
+      nodeMeta: before?.node === member.name ? before.meta : undefined,
       ...(before?.locality && { locality: before.locality }),
       skipNodeUpdate: before === undefined,
       service,

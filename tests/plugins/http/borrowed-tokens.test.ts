@@ -67,6 +67,17 @@ describe("the token of a service, at an agent,", () => {
       assert.equal(await put(web, "agent/check/register", { Name: "a", ServiceID: "web", AliasService: "kv" }), 403);
     }));
 
+  it("cannot keep the maintenance check of a service ID that it gives up", () =>
+    withAgent(async ({ put, web }) => {
+      for (const ID of ["web", "db"]) await put(web, "agent/service/register", { ID, Name: "web" });
+      const CheckID = "_service_maintenance:db";
+      for (const enable of [false, true]) {
+        assert.equal(await put(web, `agent/service/maintenance/db?enable=${enable}`), 200);
+        assert.equal(await put(web, "agent/check/register", { Name: CheckID, ServiceID: "web", ...check }), 403);
+        assert.equal(await put(web, "agent/service/register", { Name: "web", Check: { ...check, CheckID } }), 403);
+      }
+    }));
+
   it("loses its checks when the ID passes to another service", () =>
     withAgent(async ({ put, get, web }) => {
       await put(web, "agent/service/register", { ID: "db", Name: "web", Check: { ...check, CheckID: "planted" } });
@@ -85,5 +96,18 @@ describe("the token of a service, at an agent,", () => {
       assert.deepEqual([Service.ID, Service.Port, Checks.at(-1).Status, others], ["Web", 2, "warning", []]);
       assert.equal(await put(web, "agent/service/deregister/web"), 200);
       assert.deepEqual(JSON.parse(await get("health/service/web")), []);
+    }));
+});
+
+describe("a service that an agent sends without updating its node", () => {
+  it("is refused if another member has the node's name", () =>
+    withAgent(async ({ put, web }) => {
+      await put(managementSecret, "catalog/register", { Node: "c1", Address: "10.0.0.9" });
+      const ofAgent = { ID: "00000000-0000-0000-0000-000000000001", NodeMeta: { "consul-network-segment": "" } };
+      const send = (node: object) => put(web, "catalog/register", { ...node, SkipNodeUpdate: true, Service: { Service: "web" } });
+      assert.equal(await send({ ...ofAgent, Node: "c1", Address: "10.0.0.2" }), 500);
+      assert.equal(await send({ ...ofAgent, Node: "C1", Address: "10.0.0.9" }), 500);
+      assert.equal(await send({ ...ofAgent, Node: "c1", Address: "10.0.0.9" }), 200);
+      assert.equal(await send({ Node: "c1", Address: "10.0.0.2" }), 200);
     }));
 });

@@ -208,6 +208,26 @@ describe("a leader that hears what any holder of the gossip key can say", () => 
       assert.deepEqual(health(), [`${name} passing ${id}`]);
     });
 
+  for (const [claimed, rival] of [
+    ["name", client("A", 2)],
+    ["ID", client("b", 1)],
+  ] as const)
+    for (const status of ["left", "failed"] as const)
+      it(`lets no member keep the ${claimed} of a client that refutes having ${status}`, async () => {
+        const { clock, reconciliation, members, write, health, establish } = world();
+        const register = () => write(registration("a", { ...ofAgent, address: "10.0.0.1" }));
+        await register();
+        await establish();
+        for (const member of [client("a", 1, { status }), rival]) await reconciliation.one(member);
+        members.push(rival, client("a", 1));
+        await reconciliation.one(client("a", 1));
+        await clock.advance(61_000);
+        assert.deepEqual(health(), []);
+        await register();
+        await clock.advance(61_000);
+        assert.deepEqual(health(), ["a passing 1"]);
+      });
+
   it("registers the service consul only when a connection confirms the role of a server", async () => {
     const { clock, catalog, members, connected, establish } = world();
     members.push(client("a", 1, { tags: { role: "consul", dc: "dc1", id: idEndingIn(1), port: "8300" } }));
