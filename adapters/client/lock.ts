@@ -1,17 +1,13 @@
-/** A lock that is held for as long as a function runs. lease.ts says why it is safe. */
+/** A lock that is held for as long as a function runs. Its lease makes it safe. */
+import { fenceOf, lockFlags as flags, retryInterval, ttlDefault } from "../../core/time/lease.ts";
 import { ConsulError } from "./errors.ts";
 import { createKv, keyPath, type Row, type Value } from "./kv.ts";
-import { createLease, type Lease, sessionWrite } from "./lease.ts";
+import { type ClientLease, createLease, sessionWrite } from "./lease.ts";
 import { persist, type Transport } from "./transport.ts";
 import { abortAfter, pause, scope } from "./waiting.ts";
 
-const ttlDefault = 15_000;
 /** Consul cuts a lock-delay to a minute, and the lease relies on one as long as the TTL. */
 const ttlMax = 60_000;
-/** The end of a lock-delay wakes no query, so a free key is tried at this interval. */
-const retryInterval = 500;
-/** Marks a key as a lock for `consul lock` and the Go client. A number cannot hold it. */
-const flags = "3304740253564472344";
 
 /** `signal` aborts when the work must stop. `fence` is greater for each later holder of the key. */
 export type Work<Result> = (signal: AbortSignal, fence: number) => Result | Promise<Result>;
@@ -41,11 +37,12 @@ export async function lock<Result>(
   let hasWaited = false;
 
   /** Resolves with the fence. */
-  async function acquire({ session }: Lease, signal: AbortSignal): Promise<number> {
+  async function acquire({ session }: ClientLease, signal: AbortSignal): Promise<number> {
     for (;;) {
       await transport.send(path, { ...sessionWrite, query: { acquire: session, flags }, body: value, signal });
       const entry = await kv.get(key, { consistency: "consistent", signal });
-      if (entry?.session === session) return entry.index;
+      const fence = fenceOf(session, entry);
+      if (fence !== undefined) return fence;
       if (!hasWaited && wait < Infinity)
         abortAfter(waiting, wait, () => new ConsulError("contended", `The lock "${key}" is taken`));
       hasWaited = true;
@@ -55,7 +52,7 @@ export async function lock<Result>(
   async function untilLeft(session: string, signal: AbortSignal): Promise<void> {
     for await (const entry of kv.watch(key, { consistency: "consistent", signal })) if (entry?.session !== session) return;
   }
-  async function hold(lease: Lease, fence: number): Promise<Result> {
+  async function hold(lease: ClientLease, fence: number): Promise<Result> {
     const { signal } = scope(options.signal, lease.signal);
     untilLeft(lease.session, lease.signal).then(() => lease.end("its key or its session was removed"), lease.end);
     try {
@@ -65,7 +62,7 @@ export async function lock<Result>(
     }
   }
   /** Frees the key first, because the end of a session that holds it begins a lock-delay. */
-  async function release({ session, end }: Lease): Promise<void> {
+  async function release({ session, end }: ClientLease): Promise<void> {
     end("it was released");
     await transport.send(path, { ...sessionWrite, query: { release: session, flags } });
     await transport.send(`/v1/session/destroy/${session}`, sessionWrite);

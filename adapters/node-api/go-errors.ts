@@ -1,4 +1,4 @@
-import { type ErrorCode, messageOf } from "../../core/types/errors.ts";
+import { AgentError, type ErrorCode, messageOf } from "../../core/types/errors.ts";
 
 export const unknownAuthority = "x509: certificate signed by unknown authority";
 export const badTime = "x509: certificate has expired or is not yet valid";
@@ -108,4 +108,19 @@ export function connectionErrorCode(error: unknown): ErrorCode {
 export function bindErrorCode(error: unknown, port: number): ErrorCode {
   if (errnoOf(error) === "EADDRINUSE") return port === 0 ? "exhausted" : "address-in-use";
   return isShortage(error) ? "exhausted" : "connection-refused";
+}
+
+/**
+ * Words the error like Go's os/exec, which looks up a bare name in $PATH and starts a path as it
+ * is.
+ */
+export function startError(file: string, cause: unknown): Error {
+  const missing = errnoOf(cause) === "ENOENT";
+  const message = file.includes("/")
+    ? `fork/exec ${file}: ${goText(cause)}`
+    : missing
+      ? `exec: "${file}": executable file not found in $PATH`
+      : `exec: "${file}": ${goText(cause)}`;
+  const code = missing ? "not-found" : isShortage(cause) ? "exhausted" : "permission-denied";
+  return new AgentError(code, { message, cause });
 }

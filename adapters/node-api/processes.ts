@@ -13,7 +13,8 @@ import type { Cancel } from "../../core/types/cancel.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { builtin } from "./builtin.ts";
-import { errnoOf, goText, isShortage } from "./go-errors.ts";
+import { isShortage, startError } from "./go-errors.ts";
+import { startGroup } from "./process-group.ts";
 import type { Shortages } from "./shortage.ts";
 
 const childProcess = builtin<typeof import("node:child_process")>("node:child_process");
@@ -32,6 +33,7 @@ export function createProcesses(clock: Clock, shortages: Shortages): ProcessRunn
   return {
     run: (command, cancel) => runWithRetries(clock, shortages, command, cancel),
     start: (command) => start(clock, command),
+    ...(process.platform !== "win32" && { startGroup: (command) => startGroup(clock, command) }),
   };
 }
 
@@ -202,21 +204,6 @@ function feed(child: ChildProcess, stdin: Bytes | undefined): void {
   // A command may ignore its input. That breaks the pipe, and is no error.
   child.stdin.on("error", () => {});
   child.stdin.end(stdin);
-}
-
-/**
- * Words the error like Go's os/exec, which looks up a bare name in $PATH and starts a path as it
- * is.
- */
-function startError(file: string, cause: unknown): Error {
-  const missing = errnoOf(cause) === "ENOENT";
-  const message = file.includes("/")
-    ? `fork/exec ${file}: ${goText(cause)}`
-    : missing
-      ? `exec: "${file}": executable file not found in $PATH`
-      : `exec: "${file}": ${goText(cause)}`;
-  const code = missing ? "not-found" : isShortage(cause) ? "exhausted" : "permission-denied";
-  return new AgentError(code, { message, cause });
 }
 
 /** Keeps the last `bytesMax` bytes of a stream, in a ring buffer of fixed size. */

@@ -43,7 +43,16 @@ export type { Http2, Http2Headers, Http2ServerStream, Http2Session, Http2Stream 
 export type { Compression } from "./compression.ts";
 export type { Address } from "./net.ts";
 export { formatAddress, parseAddress } from "./net.ts";
-export type { Command, CommandEnd, CommandResult, LiveCommand, ProcessRunner, RunningCommand } from "./process-runner.ts";
+export type {
+  Command,
+  CommandEnd,
+  CommandResult,
+  GroupCommand,
+  LiveCommand,
+  ProcessRunner,
+  RunningCommand,
+  RunningGroup,
+} from "./process-runner.ts";
 export type { Random } from "./random.ts";
 export { below, between, shuffle } from "./random.ts";
 export type { FileStore, HardState, LogEntry, RaftStore, RaftWrite, SnapshotMeta, SnapshotStore, Storage } from "./storage.ts";

@@ -13,6 +13,28 @@ export interface ProcessRunner {
    * fails, `ended` reports it.
    */
   start(command: LiveCommand): RunningCommand;
+  /**
+   * Like `start`, in a process group of its own that does not outlive this process. The caller must
+   * call `allow` at once. Left out where there are no process groups.
+   */
+  startGroup?(command: GroupCommand): RunningGroup;
+}
+
+/** A command that writes to this process's own output. It has no controlling terminal. */
+export interface GroupCommand extends Omit<LiveCommand, "output"> {
+  /** If this process dies, the group gets SIGTERM, and at most this much later SIGKILL. */
+  readonly grace: Millis;
+}
+
+/** A command with the processes that it starts. `signal` reaches all of them. */
+export interface RunningGroup extends RunningCommand {
+  /**
+   * Lets the group run for `time` from now. It is killed when all such times are over, even if this
+   * process is stopped or dead by then.
+   */
+  allow(time: Millis): void;
+  /** Resolves after `ended`, when no process of the group runs any more. Never rejects. */
+  readonly emptied: Promise<void>;
 }
 
 /** A command whose output is needed while it is being written. */

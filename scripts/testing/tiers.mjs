@@ -42,7 +42,7 @@ const rows = [
   // It asserts a duration, which a busy machine can exceed.
   { files: /^program\/turns$/, once: "long", everywhere: "long" },
   {
-    files: /^program\/(?:server|process|log|plugins|shortage|hostile-tls|every-address|other-user|unix-socket|dig)$/,
+    files: /^program\/(?:server|process|lock|log|plugins|shortage|hostile-tls|every-address|other-user|unix-socket|dig)$/,
     once: "all",
     everywhere: "all",
   },

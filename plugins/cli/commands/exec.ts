@@ -123,7 +123,7 @@ async function createSession(call: ExecCall, api: Api, self: ExactJson): Promise
   if (typeof found !== "string") throw new Error(missing);
   log(call, `Binding session to remote node ${found}@${flags.datacenter}`);
   const name = `Remote Exec via ${agent}@${here}`;
-  return createLockSession(api, context.clock, { name, node: found, behavior: "delete", checks: [] });
+  return createLockSession(api, context.clock, { name, node: found, behavior: "delete" });
 }
 
 async function carryOut(

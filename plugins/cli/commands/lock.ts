@@ -2,10 +2,11 @@
  * `consul lock`: runs a program while holding a lock, or a slot of a semaphore, and stops the
  * program if it loses the lock.
  */
-import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { pause } from "../../../core/ports/clock.ts";
-import type { RunningCommand } from "../../../core/ports/process-runner.ts";
-import type { Cancel } from "../../../core/types/cancel.ts";
+import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
+import { ttlDefault } from "../../../core/time/lease.ts";
+import { withTimeout } from "../../../core/time/with-timeout.ts";
+import type { ProcessRunner } from "../../../core/ports/process-runner.ts";
+import { type Cancel, unlessCancelled } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { isUncleanPath } from "../../../core/go/url.ts";
 import { joinKeyPath } from "../../../core/types/key-path.ts";
@@ -13,9 +14,11 @@ import { openApi } from "../api/api.ts";
 import { childArgv, exitProblem } from "../child.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { type Call, CommandError, complain, defineCommand, orFail, say, withoutLeadingSlash } from "../command.ts";
-import type { Lockable } from "../lock/contest.ts";
+import { acquire, type Lockable } from "../lock/contest.ts";
+import { runHolding } from "../lock/holding.ts";
+import { Predecessors } from "../lock/predecessors.ts";
 import { Lock } from "../lock/lock.ts";
-import { createLockSession, type LockSession } from "../lock/session.ts";
+import { createLockSession, type LockSession, tidyingMax } from "../lock/session.ts";
 import { Semaphore } from "../lock/semaphore.ts";
 import { switchFlag, textFlag } from "../flags.ts";
 
@@ -40,7 +43,10 @@ export const command = defineCommand({
   usage: "consul lock [options] prefix child...",
   description: `
 Waits for the lock at a prefix of the KV store, runs the child with CONSUL_LOCK_HELD=true, and releases the lock when it ended.
-When the lock is lost meanwhile, or we are interrupted, the child gets SIGTERM, and after 5 seconds SIGKILL.
+CONSUL_LOCK_FENCE is a number that is greater for each later holder.
+
+When the child ends, the lock is lost, or we are interrupted or killed, the child's process group gets SIGTERM, and within 5 seconds SIGKILL.
+After a lost lock, the exit code is 1.
 
 With -n, that many may hold it at the same time; all who compete for one prefix have to say the same number.`,
   examples: [
@@ -53,11 +59,6 @@ With -n, that many may hold it at the same time; all who compete for one prefix 
 
 type LockCall = Call<typeof flags>;
 
-/**
- * The time between SIGTERM and SIGKILL. It must be much shorter than the lock delay of 15 s, so
- * that the program has ended before another process can get the lock.
- */
-const killGrace: Millis = 5_000;
 const childFailed = 2;
 
 async function run(call: LockCall): Promise<number> {
@@ -71,99 +72,96 @@ async function run(call: LockCall): Promise<number> {
   // The keys of a lock are joined as in Consul, which would resolve these to another prefix.
   if (isUncleanPath(`/${prefix}`))
     throw new CommandError(`The prefix ${given} has "//", "." or "..", and would lock another one. Is a variable empty?`);
-  if (context.processes === undefined) throw new CommandError("consul lock: this runtime cannot run other programs");
-  const api = await openApi(call);
-  await orFail("Error querying Consul agent", api.getJson("/v1/agent/self"));
+  const { clock, processes } = context;
+  if (processes === undefined) throw new CommandError("consul lock: this runtime cannot run other programs");
+  // A stale read cannot tell who holds a lock.
+  const api = await openApi({ ...call, flags: { ...flags, stale: false } });
+  await orFail("Error querying Consul agent", withTimeout(clock, ttlDefault, api.getJson("/v1/agent/self")));
 
   const stop = new CancelSource();
   const over = new CancelSource();
+  // SIGHUP has no handler, because that would undo `nohup`. The watchdog stops the child.
   for (const signal of ["SIGINT", "SIGTERM"] as const) context.host.onSignal(signal, () => stop.abort(), over);
+  const name = flags.name || `Consul lock for '${words.join(" ")}' at '${prefix}'`;
+  const key = joinKeyPath(prefix, ".lock");
+  const deadline = clock.monotonic() + (flags.timeout || flags.try || Infinity);
+  const predecessors = new Predecessors(api, clock);
   let session: LockSession | undefined;
   try {
-    const name = flags.name || `Consul lock for '${words.join(" ")}' at '${prefix}'`;
-    const created = createLockSession(api, context.clock, { name });
-    session = await orFail("Lock acquisition failed: failed to create session", created);
-    const options = {
-      api,
-      clock: context.clock,
-      session,
-      timeout: flags.timeout || flags.try,
-      monitorRetries: flags["monitor-retry"],
-    };
-    const key = joinKeyPath(prefix, ".lock");
-    log(call, flags.n === 1 ? `Setting up lock at path: ${key}` : `Setting up semaphore (limit ${flags.n}) at prefix: ${prefix}`);
-    const contest = flags.n === 1 ? new Lock(options, key) : new Semaphore(options, prefix, flags.n);
-    return await compete(call, contest, words as [string, ...string[]], stop, () => (session as LockSession).destroy());
+    // A contender whose lease ends goes on waiting with a new one.
+    do {
+      session = await orFail("Lock acquisition failed: failed to create session", createLockSession(api, clock, { name }));
+      log(
+        call,
+        flags.n === 1 ? `Setting up lock at path: ${key}` : `Setting up semaphore (limit ${flags.n}) at prefix: ${prefix}`,
+      );
+      const contender = { api, session, predecessors };
+      const lockable = flags.n === 1 ? new Lock(contender, key) : new Semaphore(contender, prefix, flags.n);
+      const contest = { processes, session, lockable, stop };
+      const fence = await orFail("Lock acquisition failed", compete(call, contest, deadline));
+      if (fence !== undefined) return await hold(call, contest, words as [string, ...string[]], fence);
+      await withdraw(call, contest);
+    } while (!stop.aborted && clock.monotonic() < deadline);
+    throw new CommandError("Shutdown triggered or timeout during lock acquisition");
   } finally {
     over.abort();
     await session?.destroy();
   }
 }
 
-async function compete(
-  call: LockCall,
-  contest: Lockable,
-  words: readonly [string, ...string[]],
-  stop: Cancel,
-  destroySession: () => Promise<void>,
-): Promise<number> {
+interface Contest {
+  readonly processes: ProcessRunner;
+  readonly session: LockSession;
+  readonly lockable: Lockable;
+  readonly stop: Cancel;
+}
+
+/** Resolves with the fence. Undefined after the deadline, an interrupt, or the end of the lease. */
+async function compete(call: LockCall, { session, lockable, stop }: Contest, deadline: Millis): Promise<bigint | undefined> {
   log(call, "Attempting lock acquisition");
-  const held = await orFail("Lock acquisition failed", contest.acquire(stop));
-  if (held === undefined) throw new CommandError("Shutdown triggered or timeout during lock acquisition");
-  const code = stop.aborted ? 0 : await runChild(call, words, held.lost, stop);
-  await orFail("Lock release failed", contest.release());
-  await destroySession();
-  const cleaned = await orFail("Lock cleanup failed", contest.cleanUp());
-  log(call, cleaned === "removed" ? "Cleanup succeeded" : "Cleanup aborted, lock in use");
-  return call.flags["child-exit-code"] ? code : 0;
+  const waiting = new CancelSource();
+  const links = [stop, session.ended].map((cancel) => abortWith(cancel, waiting));
+  try {
+    const acquired = acquire(lockable, call.context.clock, deadline, waiting);
+    const fence = await unlessCancelled(acquired, waiting).finally(session.verify);
+    return waiting.aborted ? undefined : fence;
+  } catch (error) {
+    if (waiting.aborted) return undefined;
+    throw error;
+  } finally {
+    for (const unlink of links) unlink();
+  }
 }
 
-/** Runs the program and returns the exit code for the way it ended. */
-async function runChild(
-  call: LockCall,
-  words: readonly [string, ...string[]],
-  lost: Promise<void>,
-  stop: Cancel,
-): Promise<number> {
+/** Runs the child, releases the lock, and returns the exit code. */
+async function hold(call: LockCall, contest: Contest, words: readonly [string, ...string[]], fence: bigint): Promise<number> {
   const { context, flags } = call;
-  log(call, "Starting handler");
-  const child = context.processes?.start({
-    argv: childArgv(context, flags.shell, words),
-    env: { CONSUL_LOCK_HELD: "true" },
-    stdin: flags["pass-stdin"] ? "inherit" : "none",
-    output: "inherit",
-  });
-  if (child === undefined) return childFailed;
-  const stopped = new Promise<"stopped">((resolve) => stop.addEventListener("abort", () => resolve("stopped")));
-  const first = await Promise.race([child.ended, lost.then(() => "lost" as const), stopped]);
-  if (first !== "lost" && first !== "stopped") {
-    const problem = exitProblem(first);
-    if (problem !== undefined) complain(context, `Error ${first.kind === "failed" ? "starting" : "running"} handler: ${problem}`);
-    log(call, "Child terminated, releasing lock");
-    return problem === undefined ? 0 : childFailed;
+  const { clock } = context;
+  const { end, lost } = await runHolding(
+    { ...contest, clock, monitorRetries: flags["monitor-retry"], log: (line) => log(call, line) },
+    {
+      argv: childArgv(context, flags.shell, words),
+      env: { CONSUL_LOCK_HELD: "true", CONSUL_LOCK_FENCE: String(fence) },
+      stdin: flags["pass-stdin"] ? "inherit" : "none",
+    },
+  );
+  if (lost !== undefined) {
+    await withdraw(call, contest);
+    throw new CommandError(`Lock lost, so the child was stopped and may not have finished: ${lost}`);
   }
-  log(call, first === "lost" ? "Lock lost, killing child" : "Shutdown triggered, killing child");
-  await kill(call, child);
-  return 0;
+  const problem = exitProblem(end);
+  if (problem !== undefined) complain(context, `Error ${end.kind === "failed" ? "starting" : "running"} handler: ${problem}`);
+  await orFail("Lock release failed", withTimeout(clock, ttlDefault, contest.lockable.release()));
+  await contest.session.destroy();
+  const cleaned = await orFail("Lock cleanup failed", withTimeout(clock, ttlDefault, contest.lockable.cleanUp()));
+  log(call, cleaned === "removed" ? "Cleanup succeeded" : "Cleanup aborted, lock in use");
+  return problem !== undefined && flags["child-exit-code"] ? childFailed : 0;
 }
 
-async function kill(call: LockCall, child: RunningCommand): Promise<void> {
-  if (child.pid === undefined) return;
-  log(call, `Terminating child pid ${child.pid}`);
-  child.signal("SIGTERM");
-  const killTimer = new CancelSource();
-  const ended = await Promise.race([
-    child.ended.then(() => true),
-    pause(call.context.clock, killGrace, killTimer).then(() => false),
-  ]);
-  killTimer.abort();
-  if (ended) {
-    log(call, "Child terminated");
-    return;
-  }
-  log(call, `Child did not exit after grace period of ${killGrace / 1000}s, killing`);
-  child.signal("SIGKILL");
-  await child.ended;
+/** Spares others the wait for whatever the session may still hold, if the agent answers. */
+async function withdraw({ context }: LockCall, { lockable, session }: Contest): Promise<void> {
+  await withTimeout(context.clock, tidyingMax, lockable.release()).catch(() => {});
+  await session.destroy();
 }
 
 function log({ context, flags }: LockCall, line: string): void {

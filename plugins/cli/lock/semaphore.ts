@@ -3,17 +3,19 @@
  *
  *   PREFIX/SESSION   one key per contender, locked by its session; if the key is missing or not locked, the contender is dead
  *   PREFIX/.lock     {"Limit":2,"Holders":{"SESSION":true,…}}, changed by check-and-set
+ *
+ * Consul's client takes the slot of a dead holder at once. Here it is kept for the lock-delay of
+ * that holder's own key, on which its lease relies.
  */
-import { CancelSource } from "../../../core/time/cancel-source.ts";
+import type { QueryParameters } from "../../../core/go/url.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { joinKeyPath } from "../../../core/types/key-path.ts";
-import { type ContestOptions, type Held, type Lockable, nextWait, untilLost } from "./contest.ts";
+import { type Attempt, type Contender, explain, type Lockable, type Standing, takeKey } from "./contest.ts";
 import { isObject } from "../../../core/types/json.ts";
 import { parseExactJson } from "../../../core/go/json.ts";
-import { deletePairs, type KvPair, readPairs, watchPairs, writePair } from "../api/kv.ts";
-import { explain } from "./lock.ts";
+import { deletePairs, type KvPair, readPairs, type Watched, watchPairs, writePair } from "../api/kv.ts";
 import { fieldsOf } from "../api/fields.ts";
 
 /** The flags that mark a key as part of a semaphore. */
@@ -21,6 +23,8 @@ const semaphoreFlag = 0xe0f69a2baa414de0n;
 const conflict = "Existing key does not match semaphore use";
 /** How often a release is tried when others change the semaphore at the same time. */
 const releaseAttemptsMax = 100;
+/** Holders become parts of paths, so other text could make us write a key outside the prefix. */
+const sessionId = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
 interface Slots {
   readonly limit: number;
@@ -28,47 +32,52 @@ interface Slots {
 }
 
 export class Semaphore implements Lockable {
-  readonly #options: ContestOptions;
+  readonly #contender: Contender;
   readonly #prefix: string;
   readonly #limit: number;
   readonly #lockKey: string;
-  readonly #released = new CancelSource();
 
-  constructor(options: ContestOptions, prefix: string, limit: number) {
-    this.#options = options;
+  constructor(contender: Contender, prefix: string, limit: number) {
+    this.#contender = contender;
     this.#prefix = prefix;
     this.#limit = limit;
     this.#lockKey = joinKeyPath(prefix, ".lock");
   }
 
-  async acquire(stop: Cancel): Promise<Held | undefined> {
-    const { api, clock, session } = this.#options;
-    const begun = clock.monotonic();
-    const contender = { acquire: session.id, flags: String(semaphoreFlag) };
-    const made = await explain("failed to make contender entry", writePair(api, this.#contenderKey(), utf8(""), contender));
-    if (made !== true) throw new Error("failed to make contender entry: <nil>");
-    let index = "0";
-    for (let attempt = 0; !stop.aborted; attempt++) {
-      const wait = nextWait(this.#options, begun, attempt);
-      if (wait === undefined) return undefined;
-      const query = { recurse: "", ...(index !== "0" && { index }), wait: `${wait}ms` };
-      const seen = await explain("failed to read prefix", watchPairs(api, this.#prefix, query, stop), stop);
-      if (seen === undefined) return undefined;
-      const pair = this.#find(seen.pairs);
-      const slots = this.#slots(pair, seen.pairs);
-      if (slots.limit !== this.#limit) throw new Error(`semaphore limit conflict (lock: ${slots.limit}, local: ${this.#limit})`);
-      if (slots.holders.size >= slots.limit) {
-        index = seen.index;
-        continue;
-      }
-      if (await this.#swap(pair, new Set([...slots.holders, session.id]))) return this.#held();
-    }
-    return undefined;
+  read(query: QueryParameters, cancel: Cancel): Promise<Watched> {
+    return explain("failed to read prefix", watchPairs(this.#contender.api, this.#prefix, { recurse: "", ...query }, cancel));
+  }
+
+  async attempt(pairs: readonly KvPair[]): Promise<Attempt> {
+    const { session, predecessors } = this.#contender;
+    const pair = this.#find(pairs);
+    const { limit, holders } = this.#decode(pair);
+    if (limit !== this.#limit) throw new Error(`semaphore limit conflict (lock: ${limit}, local: ${this.#limit})`);
+    if (!isAlive(session.id, pairs)) await this.#enter("");
+    const living = [...holders].filter((holder) => isAlive(holder, pairs));
+    const dead = [...holders].filter((holder) => !living.includes(holder));
+    predecessors.see(living, dead);
+    if (living.length >= limit) return "taken";
+    const stopping = await predecessors.stopping();
+    const kept = [...living];
+    for (const holder of dead) if (stopping.includes(holder) || !(await this.#removeKeyOf(holder))) kept.push(holder);
+    if (new Set([...kept, ...stopping]).size >= limit) return "delayed";
+    if (!(await this.#swap(pair, new Set([...kept, session.id])))) return "outdated";
+    // Others also write the common key, so only the index of our own is a fence that nobody shares.
+    return this.#enter("held");
+  }
+
+  standing(pairs: readonly KvPair[]): Standing {
+    const { id } = this.#contender.session;
+    const pair = pairs.find(({ key }) => key === this.#lockKey);
+    if (pair?.flags !== semaphoreFlag) return "lost";
+    const { holders } = this.#decode(pair);
+    if (holders.has(id)) return isAlive(id, pairs) ? "held" : "lost";
+    return holders.size > 0 ? "replaced" : "lost";
   }
 
   async release(): Promise<void> {
-    const { api, session } = this.#options;
-    this.#released.abort();
+    const { api, session } = this.#contender;
     for (let attempt = 0; attempt < releaseAttemptsMax; attempt++) {
       const [pair] = await readPairs(api, this.#lockKey, {});
       const holders = new Set(this.#decode(pair).holders);
@@ -79,28 +88,31 @@ export class Semaphore implements Lockable {
   }
 
   async cleanUp(): Promise<"removed" | "in use"> {
-    const { api } = this.#options;
-    const pairs = (await explain("failed to read prefix", readPairs(api, this.#prefix, { recurse: "" }))) ?? [];
+    const { api } = this.#contender;
+    const pairs = await explain("failed to read prefix", readPairs(api, this.#prefix, { recurse: "" }));
     const pair = this.#find(pairs);
     if (pair === undefined) return "removed";
-    if (this.#slots(pair, pairs).holders.size > 0) return "in use";
+    if (this.#decode(pair).holders.size > 0) return "in use";
     const query = { cas: String(pair.modifyIndex) };
-    return (await explain("failed to remove semaphore", deletePairs(api, this.#lockKey, query))) === true ? "removed" : "in use";
+    return (await explain("failed to remove semaphore", deletePairs(api, this.#lockKey, query))) ? "removed" : "in use";
   }
 
-  #held(): Held {
-    const { api, session } = this.#options;
-    const stop = this.#released;
-    const lost = untilLost(this.#options, stop, async (index) => {
-      const query = { recurse: "", consistent: "", ...(index !== "0" && { index }) };
-      const seen = await watchPairs(api, this.#prefix, query, stop);
-      return { held: this.#slots(this.#find(seen.pairs), seen.pairs).holders.has(session.id), index: seen.index };
-    });
-    return { lost };
+  async #enter(value: string): Promise<bigint> {
+    const what = "failed to make contender entry";
+    const fence = await explain(what, takeKey(this.#contender, this.#contenderKey(), { flags: semaphoreFlag, value }));
+    if (fence === undefined) throw new Error(`${what}: its key or its session was removed`);
+    return fence;
+  }
+
+  /** Fails during a dead holder's lock-delay. Only an attempt to acquire its key shows that. */
+  async #removeKeyOf(holder: string): Promise<boolean> {
+    const key = joinKeyPath(this.#prefix, holder);
+    const fence = await takeKey(this.#contender, key, { flags: semaphoreFlag });
+    return fence !== undefined && deletePairs(this.#contender.api, key, {});
   }
 
   #contenderKey(): string {
-    return joinKeyPath(this.#prefix, this.#options.session.id);
+    return joinKeyPath(this.#prefix, this.#contender.session.id);
   }
 
   #find(pairs: readonly KvPair[]): KvPair | undefined {
@@ -109,20 +121,13 @@ export class Semaphore implements Lockable {
     return pair;
   }
 
-  /** Decodes the semaphore without its dead holders, whose contender keys are no longer locked. */
-  #slots(pair: KvPair | undefined, pairs: readonly KvPair[]): Slots {
-    const alive = new Set(pairs.map(({ session }) => session).filter((session) => session !== ""));
-    const { limit, holders } = this.#decode(pair);
-    return { limit, holders: new Set([...holders].filter((holder) => alive.has(holder))) };
-  }
-
   #decode(pair: KvPair | undefined): Slots {
     if (pair === undefined || pair.value.length === 0) return { limit: this.#limit, holders: new Set() };
     try {
       const decoded = parseExactJson(text(pair.value));
       const fields = fieldsOf(decoded);
       const holders = isObject(fields["Holders"]) ? Object.keys(fields["Holders"]) : [];
-      return { limit: Number(fields["Limit"] ?? 0), holders: new Set(holders) };
+      return { limit: Number(fields["Limit"] ?? 0), holders: new Set(holders.filter((holder) => sessionId.test(holder))) };
     } catch (error) {
       throw new Error(`lock decoding failed: ${messageOf(error)}`, { cause: error });
     }
@@ -134,7 +139,11 @@ export class Semaphore implements Lockable {
       Holders: Object.fromEntries([...holders].sort().map((holder) => [holder, true])),
     };
     const query = { cas: String(pair?.modifyIndex ?? 0n), flags: String(semaphoreFlag) };
-    const work = writePair(this.#options.api, this.#lockKey, utf8(JSON.stringify(value)), query);
-    return (await explain("failed to update lock", work)) === true;
+    const work = writePair(this.#contender.api, this.#lockKey, utf8(JSON.stringify(value)), query);
+    return await explain("failed to update lock", work);
   }
+}
+
+function isAlive(holder: string, pairs: readonly KvPair[]): boolean {
+  return pairs.some(({ session }) => session === holder);
 }

@@ -1,94 +1,86 @@
-/**
- * A session that exists as long as this process. It has a short TTL, is renewed after half of that,
- * and is destroyed at the end. If the process dies, its locks become free after the TTL and the
- * lock delay.
- */
-import { parseDuration } from "../../../core/go/duration.ts";
-import type { Clock, Timer } from "../../../core/ports/clock.ts";
+/** A session that exists as long as this process: the lease of core/time/lease.ts, over `Api`. */
+import type { Clock } from "../../../core/ports/clock.ts";
+import { CancelSource } from "../../../core/time/cancel-source.ts";
+import { startLease, ttlDefault } from "../../../core/time/lease.ts";
+import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
+import type { Cancel } from "../../../core/types/cancel.ts";
+import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { type Api, ApiError, readBody, unexpected } from "../api/api.ts";
-import { isObject } from "../../../core/types/json.ts";
+import { type Api, ApiError, readBody } from "../api/api.ts";
+import { fieldsOf } from "../api/fields.ts";
 
-const timeToLive = "15s";
-const timeToLiveMillis: Millis = 15_000;
-const renewRetry: Millis = 1_000;
+/** The limit for removing something that would also expire by itself. */
+export const tidyingMax: Millis = 3_000;
 
 export interface SessionOptions {
   readonly name: string;
   /** The node of the session. Default: the agent's own node. */
   readonly node?: string;
   readonly behavior?: "release" | "delete";
-  /** The checks that the session depends on. Default: the health of its node. */
-  readonly checks?: readonly string[];
 }
 
-/** Creates a session on the server. Rejects with `ApiError`. */
-export async function createLockSession(
-  api: Api,
-  clock: Clock,
-  { name, node, behavior, checks }: SessionOptions,
-): Promise<LockSession> {
-  const fields = {
-    Name: name,
-    ...(node !== undefined && { Node: node }),
-    ...(checks !== undefined && { Checks: checks }),
-    ...(behavior !== undefined && { Behavior: behavior }),
-    TTL: timeToLive,
-  };
-  const answer = readBody(await api.put("/v1/session/create", {}, utf8(JSON.stringify(fields))));
-  const id = isObject(answer) ? answer["ID"] : undefined;
-  if (typeof id !== "string") throw new ApiError("the answer names no session");
-  return new LockSession(api, clock, id);
-}
-
-export class LockSession {
+export interface LockSession {
   readonly id: string;
-  readonly #api: Api;
-  readonly #clock: Clock;
-  #timer: Timer | undefined;
-  #ttl: Millis = timeToLiveMillis;
-  #renewedAt: Millis;
-  #ended = false;
+  /** Aborts when the lease ends, with the reason as text. */
+  readonly ended: Cancel;
+  /** Brings `ended` up to date after a pause of this process. */
+  verify(): void;
+  /** The time for which nobody else can get the session's locks, even if no renewal succeeds. */
+  exclusiveFor(): Millis;
+  /** Sets the function that is called after each renewal. */
+  onRenewed(listener: () => void): void;
+  /** Never rejects, because the session also expires without renewals. */
+  destroy(): Promise<void>;
+}
 
-  constructor(api: Api, clock: Clock, id: string) {
-    this.#api = api;
-    this.#clock = clock;
-    this.id = id;
-    this.#renewedAt = clock.monotonic();
-    this.#schedule(this.#ttl / 2);
-  }
+/** Says whether a later attempt may succeed. */
+export function isTemporary(error: unknown): boolean {
+  const status = error instanceof ApiError ? error.status : undefined;
+  return status === undefined || status === 429 || status >= 500;
+}
 
-  /**
-   * Stops the renewals and destroys the session. Never rejects, because the session also expires
-   * without renewals.
-   */
-  async destroy(): Promise<void> {
-    if (this.#ended) return;
-    this.#ended = true;
-    this.#timer?.cancel();
-    await this.#api.put(`/v1/session/destroy/${this.id}`).catch(() => {});
-  }
-
-  #schedule(delay: Millis): void {
-    if (!this.#ended) this.#timer = this.#clock.after(delay, () => void this.#renew());
-  }
-
-  async #renew(): Promise<void> {
-    // The session has expired, so renewing it is useless. The code that watches the lock notices
-    // that it is lost.
-    if (this.#clock.monotonic() - this.#renewedAt > this.#ttl) return;
-    try {
-      const response = await this.#api.send({ method: "PUT", path: `/v1/session/renew/${this.id}`, body: utf8("") });
-      if (response.status === 404) return;
-      if (response.status !== 200) throw unexpected(response);
-      const [session] = [readBody(response)].flat();
-      const ttl = isObject(session) ? parseDuration(String(session["TTL"] ?? "")) : undefined;
-      if (ttl?.kind === "duration" && ttl.millis > 0) this.#ttl = ttl.millis;
-      this.#renewedAt = this.#clock.monotonic();
-      this.#schedule(this.#ttl / 2);
-    } catch {
-      this.#schedule(renewRetry);
-    }
-  }
+export async function createLockSession(api: Api, clock: Clock, { name, node, behavior }: SessionOptions): Promise<LockSession> {
+  const put = (path: string, limit: Millis, body = "") => {
+    const cancel = new CancelSource();
+    const request = api.request({ method: "PUT", path: `/v1/session/${path}`, body: utf8(body), cancel });
+    return withTimeout(clock, limit, request).finally(() => cancel.abort());
+  };
+  const ended = new CancelSource();
+  let exclusiveUntil = 0;
+  let onRenewed: (() => void) | undefined;
+  let destroyed: Promise<unknown> | undefined;
+  const lease = await startLease({
+    clock,
+    ttl: ttlDefault,
+    async create(extend, fields) {
+      const body = JSON.stringify({ Name: name, Node: node, Behavior: behavior, ...fields });
+      const id = fieldsOf(readBody(await extend(() => put("create", ttlDefault, body))))["ID"];
+      if (typeof id !== "string") throw new ApiError("the answer names no session");
+      return id;
+    },
+    renew: (extend, id, timeout) =>
+      extend(() => put(`renew/${id}`, timeout)).catch((error: unknown) => {
+        if (!isTemporary(error)) throw error;
+      }),
+    onExtended(until) {
+      exclusiveUntil = until;
+      onRenewed?.();
+    },
+    onEnded: (why) => ended.abort(messageOf(why)),
+  });
+  return {
+    id: lease.session,
+    ended,
+    verify: lease.verify,
+    exclusiveFor: () => exclusiveUntil - clock.monotonic(),
+    onRenewed(listener) {
+      onRenewed = listener;
+    },
+    async destroy() {
+      lease.end("it was released");
+      destroyed ??= put(`destroy/${lease.session}`, tidyingMax).catch(() => {});
+      await destroyed;
+    },
+  };
 }

@@ -208,7 +208,67 @@ describe("consul lock", () => {
     assert.deepEqual(child.signals, ["SIGTERM", "SIGKILL"]);
     child.end({ kind: "signalled", signal: "SIGKILL" });
     await quiet();
-    assert.equal(state.code, 0);
+    assert.equal(state.code, 1);
+  });
+
+  for (const [kind, limit] of [
+    ["lock", 1],
+    ["semaphore", 2],
+  ] as const) {
+    async function held() {
+      const agent = await createAgentUnderTest();
+      const contend = () => lock(agent, `-n=${limit}`, "a", "x");
+      const holders = Array.from({ length: limit }, contend);
+      await quiet();
+      const deletion = new Request("http://127.0.0.1/v1/kv/a?recurse", { method: "DELETE" });
+      const deleteKeys = () => Promise.resolve(agent.app.fetch(deletion, { host: "127.0.0.1", port: 1 })).then(quiet);
+      return { agent, contend, deleteKeys, children: holders.map(({ children }) => only(children)) };
+    }
+
+    it(`a waiter for a ${kind} whose keys are deleted starts after the former children, with a greater fence`, async () => {
+      const { agent, contend, deleteKeys, children } = await held();
+      const waiter = contend();
+      await quiet();
+      await deleteKeys();
+      await agent.clock.advance(2_000);
+      await quiet();
+      assert.equal(waiter.children.length, 0);
+      for (const child of children) child.end(done);
+      await quiet();
+      await agent.clock.advance(1_000);
+      await quiet();
+      const fences = [only(waiter.children), ...children].map(({ command }) => Number(command.env["CONSUL_LOCK_FENCE"]));
+      assert.deepEqual([new Set(fences).size, fences[0]], [limit + 1, Math.max(...fences)]);
+    });
+
+    it(`a child is killed without a grace period when another holds its ${kind} already`, async () => {
+      const { contend, deleteKeys, children } = await held();
+      await deleteKeys();
+      contend();
+      await quiet();
+      for (const { signals } of children) assert.deepEqual(signals, ["SIGTERM", "SIGKILL"]);
+    });
+  }
+
+  it("a waiter whose session is destroyed goes on waiting with a new one", async () => {
+    const agent = await createAgentUnderTest();
+    const first = lock(agent, "a", "x");
+    await quiet();
+    const waiter = lock(agent, "a", "y");
+    await quiet();
+    await agent.clock.advance(3_000);
+    await quiet();
+    const id =
+      waiter.asked
+        .find((line) => line.includes("/renew/"))
+        ?.split("/")
+        .at(-1) ?? assert.fail("no renewal");
+    agent.apply({ kind: "sessionDestroy", id, now: agent.clock.wall() });
+    await agent.clock.advance(3_000);
+    await quiet();
+    only(first.children).end(done);
+    await quiet();
+    assert.equal(waiter.children.length, 1);
   });
 
   it("an interrupt ends the child and releases the lock", async () => {
@@ -224,12 +284,12 @@ describe("consul lock", () => {
     assert.deepEqual(await keysOf(agent), []);
   });
 
-  it("the session is renewed at half its lifetime", async () => {
+  it("the session is renewed after a fifth of its lifetime", async () => {
     const agent = await createAgentUnderTest();
     const { asked } = lock(agent, "a", "x");
     await quiet();
     const renewals = (): number => asked.filter((line) => line.includes("/v1/session/renew/")).length;
-    await agent.clock.advance(7_499);
+    await agent.clock.advance(2_999);
     await quiet();
     assert.equal(renewals(), 0);
     await agent.clock.advance(1);

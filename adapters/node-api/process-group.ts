@@ -1,0 +1,128 @@
+/**
+ * A process group that ends in time even if this process is killed or stopped. A watchdog in a
+ * session of its own sees to that. It is a shell script, which needs no second copy of the runtime
+ * and works the same from a single executable.
+ */
+import type { ChildProcess } from "node:child_process";
+import type { Duplex } from "node:stream";
+import type { Clock } from "../../core/ports/clock.ts";
+import type { CommandEnd, GroupCommand, RunningGroup } from "../../core/ports/process-runner.ts";
+import type { Millis } from "../../core/types/ids.ts";
+import { builtin } from "./builtin.ts";
+import { errnoOf, startError } from "./go-errors.ts";
+
+const childProcess = builtin<typeof import("node:child_process")>("node:child_process");
+
+const shell = "/bin/sh";
+/** No event reports the end of a process that is not our child. */
+const pollInterval: Millis = 20;
+/** A killed process runs no more code, but stays in its group for ever if nobody reaps it. */
+const reapingMax: Millis = 1_000;
+
+/**
+ * Becomes the command when descriptor 3 says that the watchdog runs, so that the command is never
+ * unwatched. Reports there if the command cannot be started.
+ */
+const starterScript = `
+(read -r go) <&3 || exit 1
+refuse() { echo "$1" >&3; exit 1; }
+case $1 in
+  */*) [ -e "$1" ] || refuse ENOENT; [ -f "$1" ] && [ -x "$1" ] || refuse EACCES ;;
+  *) command -v -- "$1" >/dev/null || refuse ENOENT ;;
+esac
+exec "$@" 3>&-`;
+
+/**
+ * Each line of input allows the group $1 some seconds. It is killed when all of them have run out,
+ * or $2 seconds after the input has ended. POSIX has no `read` with a time limit, so each line
+ * starts a `sleep`, and the second half counts them. `jobs` makes the shell forget finished ones.
+ */
+const watchdogScript = `
+trap '' HUP INT QUIT TERM
+echo ready
+{
+  while read -r seconds; do echo 1; { sleep "$seconds"; echo -1; } & jobs >/dev/null; done
+  kill -TERM "-$1" && sleep "$2"
+  echo end
+} | {
+  open=0
+  while read -r change && [ "$change" != end ] && [ $((open += change)) -gt 0 ]; do :; done
+  kill -KILL "-$1"
+  kill -KILL 0
+}`;
+
+export function startGroup(clock: Clock, { argv, env, stdin, grace }: GroupCommand): RunningGroup {
+  let child: ChildProcess | undefined;
+  let watchdog: ChildProcess | undefined;
+  let killedAt = Infinity;
+  let isEmpty = false;
+  const signal: RunningGroup["signal"] = (name) => {
+    if (name === "SIGKILL") killedAt = Math.min(killedAt, clock.monotonic());
+    if (!isEmpty) signalGroup(child, name);
+  };
+  const ended = new Promise<CommandEnd>((resolve, reject) => {
+    const { spawn } = childProcess();
+    child = spawn(shell, ["-c", starterScript, "sh", ...argv], {
+      env: { ...process.env, ...env },
+      detached: true,
+      stdio: [stdin === "inherit" ? "inherit" : "ignore", "inherit", "inherit", "pipe"],
+    }).on("error", reject);
+    if (child.pid === undefined) return;
+    const starter = child.stdio[3] as Duplex;
+    void endOf(child, starter, argv[0]).then(resolve);
+    watchdog = spawn(shell, ["-c", watchdogScript, "watchdog", String(child.pid), seconds(grace)], {
+      env: { PATH: `/usr/bin:/bin:${process.env["PATH"] ?? "/sbin"}` },
+      detached: true,
+      stdio: ["pipe", "pipe", "ignore"],
+    }).on("error", reject);
+    watchdog.on("exit", () => signal("SIGKILL"));
+    watchdog.stdin?.on("error", () => signal("SIGKILL"));
+    watchdog.stdout?.once("data", () => starter.write("\n"));
+  }).catch((error: unknown): CommandEnd => {
+    signal("SIGKILL");
+    return { kind: "failed", error: startError(shell, error) };
+  });
+  const emptied = ended.then(async () => {
+    // Processes of another user cannot be killed, so they are waited for like the command itself.
+    for (let found = signalGroup(child, 0); found !== "empty"; found = signalGroup(child, 0)) {
+      if (found === "sent" && clock.monotonic() - killedAt > reapingMax) break;
+      await new Promise<void>((resolve) => clock.after(pollInterval, resolve));
+    }
+    isEmpty = true;
+    signalGroup(watchdog, "SIGKILL");
+  });
+  const allow = (time: Millis): void => {
+    if (time <= 0) signal("SIGKILL");
+    else if (!isEmpty) watchdog?.stdin?.write(`${seconds(time)}\n`);
+  };
+  return { pid: child?.pid, signal, allow, ended, emptied };
+}
+
+async function endOf(child: ChildProcess, starter: Duplex, file: string): Promise<CommandEnd> {
+  const refusal = new Promise<string>((resolve) => {
+    starter.on("data", (line) => resolve(String(line).trim()));
+    for (const event of ["end", "close", "error"]) starter.on(event, () => resolve(""));
+  });
+  const end = await new Promise<CommandEnd>((resolve) =>
+    child.on("exit", (code, signal) =>
+      resolve(signal === null ? { kind: "exited", code: code ?? -1 } : { kind: "signalled", signal }),
+    ),
+  );
+  const code = end.kind === "exited" ? await refusal : "";
+  starter.destroy();
+  return code === "" ? end : { kind: "failed", error: startError(file, Object.assign(new Error(code), { code })) };
+}
+
+function signalGroup(leader: ChildProcess | undefined, signal: string | 0): "sent" | "denied" | "empty" {
+  if (leader?.pid === undefined) return "empty";
+  try {
+    process.kill(-leader.pid, signal);
+    return "sent";
+  } catch (error) {
+    return errnoOf(error) === "EPERM" ? "denied" : "empty";
+  }
+}
+
+function seconds(time: Millis): string {
+  return String(Math.floor(time) / 1000);
+}

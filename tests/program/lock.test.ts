@@ -1,0 +1,94 @@
+/** The ways in which the child of `consul lock` could outlive the lock, with real processes. */
+import { after, before, describe, it } from "node:test";
+import { assert } from "../support/harness.ts";
+import { destroySession, startLock, stubborn, successorOf } from "../support/lock-command.ts";
+import { RunningAgent } from "../support/program.ts";
+
+// Most of the time passes in lock-delays, so the tests run side by side.
+describe("consul lock with real processes", { concurrency: 5 }, () => {
+  let agent: RunningAgent;
+  before(async () => {
+    agent = await RunningAgent.start({ args: ["-dev"] });
+    await agent.insist(["lock", "ready", "true"]);
+  });
+  after(() => agent?.stop());
+
+  async function assertSucceeded({ pid, fence }: { pid: number; fence: number }, ...args: string[]): Promise<void> {
+    using next = startLock(agent, [...args, successorOf(pid)]);
+    const { output } = await next.closed;
+    assert.ok(fence > 0 && Number(/^alone (\d+)\n$/.exec(output)?.[1]) > fence, output);
+  }
+
+  it("a stopped consul lock has its child killed before the next holder, and fails when it continues", async () => {
+    using first = startLock(agent, ["-name=stopped", "stopped", stubborn]);
+    const work = await first.working();
+    first.child.kill("SIGSTOP");
+    await destroySession(agent, "stopped");
+    await assertSucceeded(work, "stopped");
+    first.child.kill("SIGCONT");
+    assert.equal((await first.closed).code, 1);
+  });
+
+  it("the slot of a killed consul lock passes on after its child, while another holder outlasts its first lease", async () => {
+    using other = startLock(agent, ["-n=2", "-pass-stdin", "-child-exit-code", "slots", "echo ready; cat"]);
+    await other.printed(/ready/);
+    using first = startLock(agent, ["-n=2", "-name=slot", "slots", stubborn]);
+    const work = await first.working();
+    first.child.kill("SIGKILL");
+    await destroySession(agent, "slot");
+    await assertSucceeded(work, "-n=2", "slots");
+    other.child.stdin.end();
+    assert.deepEqual(await other.closed, { code: 0, output: "ready\n" });
+    assert.equal((await agent.request("GET", "/v1/kv/slots?keys")).status, 404);
+  });
+
+  it("consul lock stops its child and fails when the agent hangs", async () => {
+    const hanging = await RunningAgent.start({ args: ["-dev"] });
+    try {
+      await hanging.insist(["lock", "ready", "true"]);
+      using first = startLock(hanging, ["hanging", stubborn]);
+      await first.working();
+      hanging.signal("SIGSTOP");
+      const { code, output } = await first.closed;
+      assert.match(output, /\.\nLock lost.*no renewal succeeded in time\n$/);
+      assert.equal(code, 1);
+    } finally {
+      hanging.signal("SIGCONT");
+      await hanging.stop();
+    }
+  });
+
+  it("a terminated consul lock releases the lock after the whole process group has ended", async () => {
+    using first = startLock(agent, ["-child-exit-code", "terminated", stubborn]);
+    const work = await first.working();
+    first.child.kill("SIGTERM");
+    await assertSucceeded(work, "terminated");
+    assert.equal((await first.closed).code, 2);
+  });
+
+  it("consul lock ends the processes that its child leaves in the background", async () => {
+    using first = startLock(agent, [
+      "-child-exit-code",
+      "left",
+      'trap "" TERM; sleep 300 & echo "pid $! fence $CONSUL_LOCK_FENCE."',
+    ]);
+    await assertSucceeded(await first.working(), "left");
+    assert.equal((await first.closed).code, 0);
+  });
+
+  it("a child gets SIGTERM even if consul lock is killed in the moment of its start", async () => {
+    const script = 'trap "echo told; exit" TERM; sleep 300 & kill -9 $PPID; wait';
+    using first = startLock(agent, ["-shell=false", "early", "sh", "-c", script]);
+    assert.equal((await first.closed).output, "told\n");
+  });
+
+  it("consul lock says why a child without a shell cannot be started", async () => {
+    for (const [file, why] of [
+      ["nosuch", 'exec: "nosuch": executable file not found in $PATH'],
+      ["/etc/passwd", "fork/exec /etc/passwd: permission denied"],
+    ] as const) {
+      using first = startLock(agent, ["-shell=false", "-child-exit-code", "missing", file]);
+      assert.deepEqual(await first.closed, { code: 2, output: `Error starting handler: ${why}\n` });
+    }
+  });
+});
