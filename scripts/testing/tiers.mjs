@@ -26,6 +26,8 @@ const rows = [
 
   { files: /^(?:interop|targets)\//, once: "all" },
   { files: /^console\//, once: "all" },
+  { files: /^threats\/table$/, once: "default" },
+  { files: /^threats\//, once: "all" },
   { files: /^recordings\//, once: "all", everywhere: "long" },
 
   { files: /^docs\/translations$/, once: "default" },

@@ -15,6 +15,7 @@ export async function autoEncryptConfigs() {
   const common = { ca_file: file("ca.pem", authority.ca), verify_outgoing: true, verify_server_hostname: true };
   const own = { cert_file: file("cert.pem", cert), key_file: file("key.pem", key) };
   return {
+    authority,
     file,
     server: { ...common, ...own, verify_incoming_rpc: true, auto_encrypt: { allow_tls: true } },
     client: { ...common, server: false, node_name: "c1", auto_encrypt: { tls: true, dns_san: ["c1.test"] } },

@@ -1,0 +1,21 @@
+/** Keeps the table of docs/internals/threat-model.md and its tests together. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { assert, describe, it } from "../support/harness.ts";
+
+const read = (path: string): string => readFileSync(join(process.env["TEST_ROOT"]!, path), "utf8");
+const page = read("docs/internals/threat-model.md");
+const promises = [...page.matchAll(/^\| \*\*.* \| ([^|\n]+) \|$/gm)].flatMap(([, cannot]) => cannot!.split(/(?<=\.) /));
+const tests = [...page.matchAll(/^\| (\d+) \| `(.+?)` \| (.+) \|$/gm)];
+
+describe("the table of the threat model", () => {
+  it("names a test in each sentence about what a credential cannot do", () => {
+    assert.ok(promises.length > 0);
+    for (const promise of promises) assert.match(promise, /\[\d+\]/);
+    assert.deepEqual(new Set(promises.join().match(/(?<=\[)\d+(?=\])/g)), new Set(tests.map(([, number]) => number)));
+  });
+
+  it("names only tests that exist", () => {
+    for (const [, , file, name] of tests) assert.ok(read(file!).includes(`it("${name}",`), `${file} has no test "${name}"`);
+  });
+});
