@@ -40,7 +40,7 @@ describe("the container's entry point", { skip: missingForContainers() }, () => 
   for (const words of [["agent"], ["consul", "agent"]])
     it(`gives \`${words.join(" ")}\` both volumes and CONSUL_LOCAL_CONFIG`, async (test) => {
       const [data, config] = [
-        folderWith({ foreign: "", "acl-tokens.json": "{}" }),
+        folderWith({ foreign: "", "raft.tar.gz": "", "proconsul.env": "", "acl-tokens.json": "{}" }),
         folderWith({ "web.hcl": 'service { name = "web" }' }),
       ];
       const container = await Container.run(test, {
@@ -53,6 +53,7 @@ describe("the container's entry point", { skip: missingForContainers() }, () => 
       assert.deepEqual(Object.keys((await container.json("/v1/agent/services")) as object), ["web"]);
       assert.deepEqual([ownerOf(data, "node-id"), ownerOf(data, "acl-tokens.json")], [100, 100]);
       assert.deepEqual([ownerOf(data, "foreign"), ownerOf(config, "web.hcl")], [0, 0]);
+      assert.deepEqual([ownerOf(data, "raft.tar.gz"), ownerOf(data, "proconsul.env")], [0, 0]);
       assert.equal(statSync(join(config, "local.json")).mode & 0o777, 0o600);
     });
 

@@ -42,6 +42,8 @@ interface Step {
   readonly run: () => Promise<void>;
 }
 
+/** The folders that a move makes. Others, such as a backup of root, may not be readable. */
+const raftFolder = /^raft(\.new-\w+-\w+|\.(consul|proconsul|unused)(\.\d+)?)?$/;
 const recordName = "migrate.json";
 /**
  * Consul notes in this file when it last ran, and refuses to start if that was longer ago than
@@ -133,7 +135,7 @@ async function objectionTo(
   const outdated = (what: string): string =>
     `The snapshot is not the cluster's last state: ${what}. Start the servers again, and save a new one with "consul migrate save". To give up the later writes instead, use -force`;
   // The indexes of a log say nothing about a snapshot from before an earlier move.
-  for (const name of names.filter((name) => name.startsWith("raft"))) {
+  for (const name of names.filter((name) => raftFolder.test(name))) {
     const index = (await readRecord(disk, `${dataDir}/${name}`))?.index ?? 0;
     if (index > snapshot.meta.index) return outdated(`${dataDir}/${name} was prepared with a later one, of index ${index}`);
   }

@@ -200,6 +200,15 @@ for (const [verb, prepare, keptAs] of [
       assert.deepEqual(contentOf(dataDir), before);
     });
 
+    it("read no backup beside the folder raft", async () => {
+      const [dataDir = "", file = ""] = await prepare();
+      writeFileSync(join(dataDir, "raft.tar.gz"), "");
+      mkdirSync(join(dataDir, "raft.backup"));
+      writeFileSync(join(dataDir, "raft.backup/migrate.json"), "unreadable");
+      const { code, output } = await migrate(verb, dataDir, file);
+      assert.equal(code, 0, output);
+    });
+
     it("keep every file, and set aside the time by which Consul would refuse to start after a week", async () => {
       const [dataDir = "", file = ""] = await prepare();
       const before = contentOf(dataDir);
@@ -227,6 +236,39 @@ for (const [verb, prepare, keptAs] of [
       for (const result of results) assert.deepEqual(result, results.at(-1));
     });
   });
+
+describe("consul migrate save", () => {
+  /** The leader of three servers shows `later` in its statistics after the first request. */
+  async function save(LeaveOnTerm: boolean, later: object) {
+    const servers = [1, 2, 3].map((at) => ({ id: `s${at}`, address: `10.0.0.${at}:8300`, voter: true }));
+    const archive = readFileSync(await snapshot({ servers }));
+    const raft = {
+      state: "Leader",
+      num_peers: "2",
+      term: "2",
+      last_log_term: "2",
+      commit_index: "25",
+      applied_index: "25",
+      fsm_pending: "0",
+    };
+    let asked = 0;
+    const self = () => JSON.stringify({ DebugConfig: { LeaveOnTerm }, Stats: { raft: { ...raft, ...(asked++ > 0 && later) } } });
+    const bodyOf = (url: string): Bytes => (url.includes("/snapshot") ? archive : Buffer.from(self()));
+    const httpClient = { request: async ({ url }: { url: string }) => ({ status: 200, headers: {}, body: bodyOf(url) }) };
+    return consul(["migrate", "save", join(folder, `saved-${++made}.snap`)], { context: { httpClient } });
+  }
+
+  it("asks for SIGKILL instead of SIGTERM if the server has leave_on_terminate", async () => {
+    assert.match((await save(false, { state: "Follower" })).output, /with SIGTERM .*\nSaved/);
+    assert.match((await save(true, { state: "Follower" })).output, /with SIGKILL .*\nSaved/);
+  });
+
+  it("fails at once if a server leaves, because the leader would keep its majority", async () => {
+    const { code, output } = await save(false, { num_peers: "1" });
+    assert.match(output, /A server has left the cluster/);
+    assert.equal(code, 1);
+  });
+});
 
 describe("consul migrate check", () => {
   it("names the virtual IPs of a cluster without a transparent proxy, and exits with 2", async () => {
