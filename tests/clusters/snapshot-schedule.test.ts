@@ -106,6 +106,41 @@ describe("scheduled snapshots in a folder", () => {
     await Promise.all(again.map((server) => server.stop()));
   });
 
+  it("keep the cluster's ID through a rolling restart at new addresses within one interval", async () => {
+    const [data, backups] = [temporaryFolder(), temporaryFolder()];
+    const settings = [
+      `-hcl=snapshot_schedule { interval = "876000h" path = "${backups}" }`,
+      // Gossip accepts a new address at once if the server has left.
+      '-hcl=leave_on_terminate = true performance { raft_multiplier = 1 leave_drain_time = "1ms" }',
+      '-hcl=autopilot { server_stabilization_time = "1s" }',
+    ];
+    const servers = await startServers(data, ...settings);
+    const lastName = async () =>
+      (await until<SnapshotSchedule>(servers[0] as RunningAgent, path, ({ LastSuccess }) => LastSuccess !== null)).LastSuccess
+        ?.Name;
+    const name = await lastName();
+    for (const [at, old] of servers.entries()) {
+      const [node, address] = [`s${at + 1}`, `${network}.${at + 11}`];
+      old.signal("SIGTERM");
+      await old.ended();
+      const joining = [`-retry-join=${network}.${at === 0 ? 2 : 11}`, "-retry-interval=1s"];
+      const moved = await start({
+        address,
+        args: ["-server", `-node=${node}`, `-data-dir=${data}/${node}`, ...joining, ...settings],
+      });
+      servers[at] = moved;
+      await insist(
+        () => promises.readFile(join(data, node, "snapshot-schedule.json"), "utf8").catch(() => ""),
+        (record) => record.includes(`"${address}:`),
+      );
+      await until<{ Servers: { Address: string; Voter: boolean }[] }>(moved, "/v1/operator/raft/configuration", ({ Servers }) =>
+        Servers.some(({ Address, Voter }) => Voter && Address.startsWith(`${address}:`)),
+      );
+    }
+    assert.deepEqual([await lastName(), readdirSync(backups)], [name, [name]]);
+    await Promise.all(servers.map((server) => server.stop()));
+  });
+
   it("keep the last good one on a full disk, which is logged and counted", async () => {
     const disk = await FullDisk.make();
     const schedule = `-hcl=snapshot_schedule { interval = "1s" retain = 1 path = "${disk.folder}" }`;

@@ -133,6 +133,22 @@ describe("an agent that asks a server", () => {
     ]);
   });
 
+  for (const [code, rcode] of [
+    ["no-leader", "NOERROR"],
+    ["permission-denied", "NXDOMAIN"],
+    ["no-datacenter", "NXDOMAIN"],
+  ] as const)
+    it(`says ${rcode} for a possible parent of node names if reading those fails with ${code}`, async () => {
+      const on = withInstances(1);
+      const { store } = on.agent;
+      const read = store.read.bind(store);
+      store.local = false;
+      store.read = (query, options) =>
+        query.kind === "nodes" ? Promise.reject(new AgentError(code, { message: code })) : read(query, options);
+      const reply = (await on.answer(encodeQuery("rack.node.consul", "A"), "udp")) as Uint8Array;
+      assert.equal(printReply(reply)[0]?.split(" ")[0], rcode);
+    });
+
   it("says SERVFAIL when nobody leads, NXDOMAIN for a datacenter nobody knows", async () => {
     const on = withInstances(1);
     on.agent.store.failure = new AgentError("no-leader", { message: "No cluster leader" });
