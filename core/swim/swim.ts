@@ -233,7 +233,10 @@ export class SwimMachine implements GossipMachine {
     if (stall !== undefined) this.#stalled(now, stall);
     this.#handle(now, input);
     // An overdue timer stays overdue until it fires, however many packets are handled before that.
-    if (input.kind === "wake" || stall !== undefined || this.#dueAt > now) this.#dueAt = Math.max(now, this.#deadline);
+    // But if a packet has ended the wait, that timer never fires.
+    const deadline = this.#deadline;
+    if (input.kind === "wake" || stall !== undefined || this.#dueAt > now || deadline > now)
+      this.#dueAt = Math.max(now, deadline);
   }
 
   takePackets(bytesMax: number): readonly OutgoingPacket[] {
