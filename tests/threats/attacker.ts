@@ -7,7 +7,7 @@ import { assert, type Cleanup } from "../support/harness.ts";
 import { fc } from "../support/property.ts";
 import { waitLimit } from "../support/wait-limit.ts";
 import { type Cluster, dial, gossipKey, manage, runtime, startCluster } from "./cluster.ts";
-import { type Request, requestsFor } from "./requests.ts";
+import { alteredCopies, type Request, requestsFor } from "./requests.ts";
 import { type Change, changesBetween, type Row } from "./rows.ts";
 import { marks, plantCatalog, plantPrivate } from "./victims.ts";
 
@@ -118,6 +118,7 @@ export async function writesOnlyItsOwn(test: Cleanup, attacker: Attacker): Promi
   const sequences = fc
     .shuffledSubarray(registering, { minLength: Math.ceil(registering.length / 2) })
     .chain((rest) => requests([...first, ...rest]));
+  for (const request of await alteredCopies(cluster)) if (operations.includes(request.operation)) await attack([request]);
   await fc.assert(fc.asyncProperty(requests(operations), attack), { ...withoutShrinking, numRuns: 4 });
   await fc.assert(fc.asyncProperty(sequences, attack), {
     ...withoutShrinking,

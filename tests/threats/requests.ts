@@ -5,7 +5,7 @@
  */
 import { readTour } from "../support/openapi.ts";
 import { fc } from "../support/property.ts";
-import type { Cluster } from "./cluster.ts";
+import { type Cluster, manage } from "./cluster.ts";
 import { spellings } from "./rows.ts";
 import type { Planted } from "./victims.ts";
 
@@ -155,4 +155,34 @@ export function requestsFor(cluster: Cluster, ids: Planted["ids"]) {
     fc
       .tuple(names, fc.tuple(...operations.map(() => details)))
       .map(([shared, own]) => operations.map((operation, at) => build(operation, { ...shared, ...own[at]! })));
+}
+
+const alterations = {
+  Node: [{ TaggedAddresses: { wan: "10.6.6.6" } }],
+  Service: [{ Port: 666 }, { Address: "10.6.6.6" }, { Service: "web" }],
+  Check: [{ Status: "passing" }, { Notes: "altered" }, { Status: "critical" }],
+};
+
+/**
+ * Writes of the victims' rows with one field changed. Some rules demand less for a row that is
+ * nearly the same, and random fields never come that close.
+ */
+export async function alteredCopies({ server }: Cluster): Promise<readonly Request[]> {
+  const instances = [...(await manage(server, "GET health/service/kit")), ...(await manage(server, "GET health/service/link"))];
+  return instances.flatMap(({ Node, Service, Checks }) => {
+    const rows = { Node, Service, Check: Checks.find(({ ServiceID }: { ServiceID: string }) => ServiceID !== "") };
+    return (["Service", "Check", "Node"] as const).flatMap((part) =>
+      alterations[part].flatMap((field): Request[] => {
+        const row = { ...rows[part], ...field };
+        const register =
+          part === "Node" ? { ...row, NodeMeta: row.Meta } : { Node: Node.Node, SkipNodeUpdate: true, [part]: row };
+        const ops = [{ [part]: { Verb: "set", Node: Node.Node, [part]: row } }];
+        return [
+          { operation: "PUT /v1/catalog/register", to: "server", target: "/v1/catalog/register", body: JSON.stringify(register) },
+          { operation: "PUT /v1/txn", to: "server", target: "/v1/txn", body: JSON.stringify(ops) },
+          { operation: "Catalog.Register", to: "rpc", body: register },
+        ];
+      }),
+    );
+  });
 }
