@@ -207,3 +207,60 @@ it("the gossip key moves no server or service, and reads no state", async () => 
   await fc.assert(holds, { numRuns: 5, endOnFailure: true });
   assert.ok(hasJoined, "no lie was believed");
 });
+
+/** Runs `act` with a function that lies only to the servers, so that the client refutes late. */
+function withLiar(act: (given: Liar) => Promise<void>): Promise<void> {
+  const world = new World(1);
+  return world.run(startLiar(world).then(act));
+}
+
+type Liar = Awaited<ReturnType<typeof startLiar>>;
+
+async function startLiar(world: World) {
+  const { agents, rows } = await startCluster(world);
+  const { runtime, address } = world.host("attacker");
+  const sealer = { crypto: runtime.crypto, keyring: new Keyring([gossipKey]) };
+  const socket = await runtime.datagrams.bind({ host: "0.0.0.0", port: 8301 }, () => {});
+  const owner = agents.at(-1)!;
+  let serial = 0;
+  function tell(name: string, claim: Lie["claims"][number], at = address): void {
+    const one = { name, claims: [claim], id: "new" } as Lie;
+    const messages = messagesOf(one, owner.cluster.self().tags, parseIp(at)!.slice(-4), serial++);
+    for (const { cluster } of agents.slice(0, -1))
+      socket.send(
+        { host: cluster.self().address, port: 8301 },
+        packPacket(messages, { checksum: false, compress: false, sealer }),
+      );
+  }
+  return { world, owner, rows, address, tell };
+}
+
+for (const gone of ["left", "failed"] as const)
+  for (const first of ["claim", "service"])
+    it(`a member that claims the node of a ${gone} client gets no service that is written meanwhile, ${first} first`, () =>
+      withLiar(async ({ world, owner, rows, address, tell }) => {
+        await owner.local.deregisterService(mark);
+        tell(client, gone);
+        await sleep(world, 30);
+        const acts = [
+          () => tell("KIOSK", "alive"),
+          () => void owner.local.registerService(parseService({ name: mark, token: managementSecret })),
+        ];
+        for (const act of first === "claim" ? acts : acts.toReversed()) {
+          act();
+          await sleep(world, 1);
+        }
+        await sleep(world, 1000);
+        assert.deepEqual(servicesAt(address, rows()), []);
+      }));
+
+it("a member at a client's address does not get its node and services under another case", () =>
+  withLiar(async ({ world, owner, rows, tell }) => {
+    const nodes = () => rows().filter(({ table }) => table === "nodes");
+    const before = nodes();
+    tell(client, "failed");
+    await sleep(world, 30);
+    tell("KIOSK", "alive", owner.cluster.self().address);
+    await sleep(world, 2000);
+    assert.deepEqual(nodes(), before);
+  }));

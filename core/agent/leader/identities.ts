@@ -9,6 +9,7 @@
  */
 import type { Member } from "../../api/cluster.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
+import { serfHealth } from "../../catalog/model/check-ids.ts";
 import type { Command, RegisterCommand } from "../../catalog/model/commands.ts";
 import type { NodeRecord } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
@@ -21,7 +22,7 @@ import { hasReplicaTag, serverOf } from "../members/servers.ts";
 import { lonelyMember } from "../members/tags.ts";
 import { isOutOfReach } from "./autopilot.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
-import { sameName } from "../../types/names.ts";
+import { foldedName, sameName } from "../../types/names.ts";
 
 /** Every agent, also Consul's, registers its node with this key in its metadata. */
 export const agentMetaKey = "consul-network-segment";
@@ -40,6 +41,8 @@ type Claim = Pick<NodeRecord, "id" | "node" | "address">;
 
 export class Identities {
   readonly #options: IdentitiesOptions;
+  /** By folded node name, the claim of the placements that are proposed, but not applied yet. */
+  readonly #pending = new Map<string, { readonly claim: Claim; count: number }>();
 
   constructor(options: IdentitiesOptions) {
     this.#options = options;
@@ -111,15 +114,37 @@ export class Identities {
     return undefined;
   }
 
+  /** Makes {@link refusalOf} consider an accepted command until the returned function is called. */
+  reserve(command: Command): (() => void) | undefined {
+    if (command.kind !== "register" || !this.#isPlacement(command)) return undefined;
+    const name = foldedName(command.node);
+    const pending = this.#pending.get(name) ?? { claim: command, count: 0 };
+    pending.count++;
+    this.#pending.set(name, pending);
+    return () => {
+      if (--pending.count === 0) this.#pending.delete(name);
+    };
+  }
+
+  /** With ACLs, true for an agent's service and for the leader's registration of a member. */
+  #isPlacement({ id, address, nodeMeta, service, checks }: RegisterCommand): boolean {
+    if (!this.#options.config.acl.isEnabled || address === "") return false;
+    if (service !== undefined) return id !== "" && nodeMeta?.[agentMetaKey] !== undefined;
+    return checks[0]?.checkId === serfHealth;
+  }
+
   /**
    * An agent sends a service without updating its node. Gossip may have put another member's node
    * under that name, whose address would then get the service's traffic.
    */
   #misplacement(command: RegisterCommand): string | undefined {
-    const { catalog, config } = this.#options;
-    const isFromAgent = command.id !== "" && command.nodeMeta?.[agentMetaKey] !== undefined;
-    if (!config.acl.isEnabled || !isFromAgent || !command.skipNodeUpdate || command.service === undefined) return undefined;
-    const node = catalog.nodeNamed(command.node);
+    if (!this.#isPlacement(command)) return undefined;
+    // The catalog shows neither a move nor a service before it is applied.
+    const pending = this.#pending.get(foldedName(command.node))?.claim;
+    if (pending !== undefined && !fits(command, pending))
+      return `The node ${pending.node} (${pending.address}) is being registered, so ${command.node} (${command.address}) must try again`;
+    if (!command.skipNodeUpdate || command.service === undefined) return undefined;
+    const node = this.#options.catalog.nodeNamed(command.node);
     if (node === undefined || fits(command, node)) return undefined;
     return `The catalog has the node ${node.node} (${node.address}), so ${command.node} (${command.address}) cannot add a service to it. The agent must first register its node with its agent token`;
   }

@@ -263,9 +263,10 @@ export class Reconciliation {
     // replaced at once is refused forever.)
     const isTaken = node !== undefined && node.id !== "" && node.id !== idOf(member) && health === "passing";
     const isServer = identities.isServer(member);
-    if (config.acl.isEnabled && !isServer && services.length > 0 && !isSameHost(node?.address ?? "", member.address)) {
+    const staysInPlace = node?.node === member.name && isSameHost(node.address, member.address);
+    if (config.acl.isEnabled && !isServer && services.length > 0 && !staysInPlace) {
       if (isTaken) await this.#register(member, undefined, serfHealth("critical"));
-      return "its node has services at another address. The agent moves them with its agent token";
+      return "its node has services at another address, or under another case of its name. The agent moves them with its agent token";
     }
     const service = isServer ? consulService(member) : undefined;
     const isSame = node?.node === member.name && node.id === idOf(member) && node.address === member.address;
@@ -326,8 +327,7 @@ export class Reconciliation {
       address: member.address,
       datacenter: config.datacenter,
       taggedAddresses: before?.taggedAddresses,
-      // Another member must not look as if a token had registered it.
-      nodeMeta: before?.node === member.name ? before.meta : undefined,
+      nodeMeta: this.#metaFor(member, before),
       ...(before?.locality && { locality: before.locality }),
       skipNodeUpdate: before === undefined,
       service,
@@ -336,6 +336,15 @@ export class Reconciliation {
     });
     if (result.kind === "rejected")
       logger.log("error", "failed to register member", { member: member.name, error: result.message });
+  }
+
+  /** Another member must not look as if a token had registered it. */
+  #metaFor(member: Member, before: NodeRecord | undefined): NodeRecord["meta"] {
+    if (before?.node !== member.name || before.meta === undefined) return undefined;
+    if (before.id === idOf(member) || !this.#options.config.acl.isEnabled) return before.meta;
+    // The rest stays, because this write may overwrite the registration of a replaced machine.
+    const { [agentMetaKey]: _ofAgent, ...rest } = before.meta;
+    return rest;
   }
 }
 

@@ -87,7 +87,7 @@ export class RaftNode {
   readonly #logger: Logger;
   #driver: RaftDriver | undefined;
   #machine: RaftMachine | undefined;
-  #identities: Pick<Identities, "refusalOf"> | undefined;
+  #identities: Pick<Identities, "refusalOf" | "reserve"> | undefined;
   /** Unlike Raft's progress, this outlasts the other server's process and this one's leadership. */
   readonly #acknowledged = new Map<NodeId, LogIndex>();
   /** The warnings about moved voters since the last leader. */
@@ -102,7 +102,7 @@ export class RaftNode {
   }
 
   /** From now on, {@link write} refuses commands that would take the identity of a live node. */
-  protect(identities: Pick<Identities, "refusalOf">): void {
+  protect(identities: Pick<Identities, "refusalOf" | "reserve">): void {
     this.#identities = identities;
   }
 
@@ -245,10 +245,15 @@ export class RaftNode {
     if (refusal !== undefined) return refusal;
     const conflict = this.#identities?.refusalOf(command);
     if (conflict !== undefined) return { kind: "rejected", message: conflict };
-    const first = catalog.splitCommand(command);
-    if (first.length > 0) await this.#writeSplit(command, first);
-    const marked = withLatestRules(command, this.servers(), this.#options.peers);
-    return (await this.propose(marked === command ? data : encodeCommand(marked))).result as CommandResult;
+    const release = this.#identities?.reserve(command);
+    try {
+      const first = catalog.splitCommand(command);
+      if (first.length > 0) await this.#writeSplit(command, first);
+      const marked = withLatestRules(command, this.servers(), this.#options.peers);
+      return (await this.propose(marked === command ? data : encodeCommand(marked))).result as CommandResult;
+    } finally {
+      release?.();
+    }
   }
 
   async #writeSplit(command: Command, first: readonly Command[]): Promise<void> {

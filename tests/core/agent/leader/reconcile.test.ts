@@ -228,6 +228,16 @@ describe("a leader that hears what any holder of the gossip key can say", () => 
         assert.deepEqual(health(), ["a passing 1"]);
       });
 
+  it("lets no member keep the ID of a client under the name of a failed agent", async () => {
+    const { reconciliation, members, write, health, establish } = world();
+    await write(registration("b", { ...ofAgent, id: idEndingIn(2) }));
+    await establish();
+    for (const member of [client("b", 2, { status: "failed" }), client("b", 1)]) await reconciliation.one(member);
+    members.push(client("b", 1), client("a", 1));
+    await reconciliation.one(client("a", 1));
+    assert.deepEqual(health(), []);
+  });
+
   it("registers the service consul only when a connection confirms the role of a server", async () => {
     const { clock, catalog, members, connected, establish } = world();
     members.push(client("a", 1, { tags: { role: "consul", dc: "dc1", id: idEndingIn(1), port: "8300" } }));
