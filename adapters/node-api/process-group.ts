@@ -56,9 +56,14 @@ export function startGroup(clock: Clock, { argv, env, stdin, grace }: GroupComma
   let watchdog: ChildProcess | undefined;
   let killedAt = Infinity;
   let isEmpty = false;
+  let hasLostWatchdog = false;
   const signal: RunningGroup["signal"] = (name) => {
     if (name === "SIGKILL") killedAt = Math.min(killedAt, clock.monotonic());
     if (!isEmpty) signalGroup(child, name);
+  };
+  const onWatchdogLost = (): void => {
+    hasLostWatchdog ||= !isEmpty;
+    signal("SIGKILL");
   };
   const ended = new Promise<CommandEnd>((resolve, reject) => {
     const { spawn } = childProcess();
@@ -75,8 +80,8 @@ export function startGroup(clock: Clock, { argv, env, stdin, grace }: GroupComma
       detached: true,
       stdio: ["pipe", "pipe", "ignore"],
     }).on("error", reject);
-    watchdog.on("exit", () => signal("SIGKILL"));
-    watchdog.stdin?.on("error", () => signal("SIGKILL"));
+    watchdog.on("exit", onWatchdogLost);
+    watchdog.stdin?.on("error", onWatchdogLost);
     watchdog.stdout?.once("data", () => starter.write("\n"));
   }).catch((error: unknown): CommandEnd => {
     signal("SIGKILL");
@@ -95,7 +100,7 @@ export function startGroup(clock: Clock, { argv, env, stdin, grace }: GroupComma
     if (time <= 0) signal("SIGKILL");
     else if (!isEmpty) watchdog?.stdin?.write(`${seconds(time)}\n`);
   };
-  return { pid: child?.pid, signal, allow, ended, emptied };
+  return { pid: child?.pid, signal, allow, ended, emptied, hasLostWatchdog: () => hasLostWatchdog };
 }
 
 async function endOf(child: ChildProcess, starter: Duplex, file: string): Promise<CommandEnd> {

@@ -35,6 +35,8 @@ export interface RunningGroup extends RunningCommand {
   allow(time: Millis): void;
   /** Resolves after `ended`, when no process of the group runs any more. Never rejects. */
   readonly emptied: Promise<void>;
+  /** Says whether the group was killed because the process that enforces `allow` has ended. */
+  hasLostWatchdog(): boolean;
 }
 
 /** A command whose output is needed while it is being written. */

@@ -52,6 +52,7 @@ export interface Lease {
 export async function startLease({ clock, ttl, create, renew, onExtended, onEnded }: LeaseOptions): Promise<Lease> {
   const interval = ttl * renewalShare;
   let sentAt = 0;
+  let extendedFrom = -Infinity;
   let endsAt = Infinity;
   let hasEnded = false;
   let expiry: Timer | undefined;
@@ -67,14 +68,17 @@ export async function startLease({ clock, ttl, create, renew, onExtended, onEnde
     if (clock.monotonic() >= endsAt) end();
   };
   const extend: Extend = async (request) => {
-    sentAt = clock.monotonic();
+    const start = clock.monotonic();
+    sentAt = start;
     const answer = await request();
     verify();
-    if (hasEnded) return answer;
-    endsAt = sentAt + ttl * trustedShare;
+    // Requests may overlap, and be answered in any order.
+    if (hasEnded || start < extendedFrom) return answer;
+    extendedFrom = start;
+    endsAt = start + ttl * trustedShare;
     expiry?.cancel();
     expiry = clock.after(endsAt - clock.monotonic(), () => end());
-    onExtended?.(sentAt + ttl);
+    onExtended?.(start + ttl);
     return answer;
   };
 

@@ -82,6 +82,14 @@ describe("consul lock with real processes", { concurrency: 5 }, () => {
     assert.equal((await first.closed).output, "told\n");
   });
 
+  it("consul lock fails when its child is stopped because the watchdog was killed", async () => {
+    const script = `kill -9 $(grep -ls "^PPid:.$PPID$" /proc/[0-9]*/status | cut -d/ -f3 | grep -vx $$); sleep 300`;
+    using first = startLock(agent, ["watchdog", script]);
+    const { code, output } = await first.closed;
+    assert.match(output, /Lock lost.*watchdog/);
+    assert.equal(code, 1);
+  });
+
   it("consul lock says why a child without a shell cannot be started", async () => {
     for (const [file, why] of [
       ["nosuch", 'exec: "nosuch": executable file not found in $PATH'],

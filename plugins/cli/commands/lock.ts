@@ -14,7 +14,7 @@ import { openApi } from "../api/api.ts";
 import { childArgv, exitProblem } from "../child.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { type Call, CommandError, complain, defineCommand, orFail, say, withoutLeadingSlash } from "../command.ts";
-import { acquire, type Lockable } from "../lock/contest.ts";
+import { acquire, type Lockable, release } from "../lock/contest.ts";
 import { runHolding } from "../lock/holding.ts";
 import { Predecessors } from "../lock/predecessors.ts";
 import { Lock } from "../lock/lock.ts";
@@ -151,7 +151,7 @@ async function hold(call: LockCall, contest: Contest, words: readonly [string, .
   }
   const problem = exitProblem(end);
   if (problem !== undefined) complain(context, `Error ${end.kind === "failed" ? "starting" : "running"} handler: ${problem}`);
-  await orFail("Lock release failed", withTimeout(clock, ttlDefault, contest.lockable.release()));
+  await orFail("Lock release failed", release(contest.lockable, clock, contest.session));
   await contest.session.destroy();
   const cleaned = await orFail("Lock cleanup failed", withTimeout(clock, ttlDefault, contest.lockable.cleanUp()));
   log(call, cleaned === "removed" ? "Cleanup succeeded" : "Cleanup aborted, lock in use");

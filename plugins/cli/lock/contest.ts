@@ -4,15 +4,17 @@
  */
 import type { QueryParameters } from "../../../core/go/url.ts";
 import { type Clock, pause } from "../../../core/ports/clock.ts";
-import { fenceOf, retryInterval } from "../../../core/time/lease.ts";
+import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
+import { fenceOf, retryInterval, ttlDefault } from "../../../core/time/lease.ts";
+import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { messageOf } from "../../../core/types/errors.ts";
+import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { Api } from "../api/api.ts";
 import { type KvPair, readPairs, type Watched, writePair } from "../api/kv.ts";
 import type { Predecessors } from "./predecessors.ts";
-import { isTemporary, type LockSession } from "./session.ts";
+import { isTemporary, type LockSession, retryPause } from "./session.ts";
 
 /**
  * The fence, or why there is none. "taken" lasts until the keys change, "delayed" can end without
@@ -38,24 +40,54 @@ export interface Contender {
   readonly predecessors: Predecessors;
 }
 
-/** The longest time for one blocking read while waiting for the lock. */
-const readWait: Millis = 15_000;
-const retryPause: Millis = 1_000;
+/** The longest time that a read asks the agent to block. */
+const readWait: Millis = 4_000;
+/**
+ * One connection can hang while renewals succeed on another. This limit, a second read and the
+ * child's grace period fit into the time for which contenders wait for a former holder.
+ */
+const answerMax: Millis = 8_000;
+const releaseAttemptsMax = 12;
 
 /** Resolves with the fence, or with undefined after `stop` or the monotonic time `deadline`. */
 export async function acquire(lockable: Lockable, clock: Clock, deadline: Millis, stop: Cancel): Promise<bigint | undefined> {
   let query: QueryParameters = {};
   while (!stop.aborted) {
-    const { pairs, index } = await lockable.read(query, stop);
-    const outcome = await lockable.attempt(pairs);
+    const read: Watched | undefined = await readInTime(lockable, clock, query, stop).catch((error: unknown) => {
+      if (error instanceof AgentError && error.code === "timeout") return undefined;
+      throw error;
+    });
+    const outcome = read && (await withTimeout(clock, ttlDefault, lockable.attempt(read.pairs)));
     if (typeof outcome === "bigint") return outcome;
     query = {};
     if (outcome === "outdated") continue;
     const left = deadline - clock.monotonic();
     if (left <= 0) break;
-    query = { index, wait: `${Math.ceil(Math.min(left, outcome === "taken" ? readWait : retryInterval))}ms` };
+    if (read === undefined) continue;
+    query = { index: read.index, wait: `${Math.ceil(Math.min(left, outcome === "taken" ? readWait : retryInterval))}ms` };
   }
   return undefined;
+}
+
+function readInTime(lockable: Lockable, clock: Clock, query: QueryParameters, stop: Cancel): Promise<Watched> {
+  const cancel = new CancelSource();
+  const unlink = abortWith(stop, cancel);
+  return withTimeout(clock, answerMax, lockable.read(query, cancel), "failed to read lock: no answer in time").finally(() => {
+    unlink();
+    cancel.abort();
+  });
+}
+
+/** Tries until the lease ends, because a lock that is not released keeps others out for long. */
+export async function release(lockable: Lockable, clock: Clock, { ended }: LockSession): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await withTimeout(clock, answerMax, lockable.release());
+    } catch (error) {
+      if (!isTemporary(error) || ended.aborted || attempt >= releaseAttemptsMax) throw error;
+      await pause(clock, retryPause, ended);
+    }
+  }
 }
 
 /** Acquires a key, and resolves with the fence. Undefined if it is held, or in its lock-delay. */
@@ -87,15 +119,15 @@ export async function monitor(
   let query: QueryParameters = {};
   while (!stop.aborted) {
     try {
-      const { pairs, index } = await lockable.read({ consistent: "", ...query }, stop);
+      const { pairs, index } = await readInTime(lockable, clock, { consistent: "", ...query }, stop);
       const standing = lockable.standing(pairs);
       if (standing !== "held") onLost("its key or its session was removed");
       if (standing === "replaced") return onReplaced();
       failures = 0;
-      query = { index };
+      query = { index, wait: `${readWait}ms` };
     } catch (error) {
       if (stop.aborted) return;
-      if (!(error instanceof Error && isTemporary(error.cause)) || failures++ >= retriesMax) onLost(messageOf(error));
+      if (!isTemporary(error) || failures++ >= retriesMax) onLost(messageOf(error));
       query = {};
       await pause(clock, retryPause, stop);
     }

@@ -57,6 +57,7 @@ export async function runHolding(
   killTimer.cancel();
   over.abort();
   session.verify();
+  if (!lost.aborted && child.hasLostWatchdog()) onLost("its watchdog process has ended");
   log(hasEnded ? "Child terminated, releasing lock" : "Child terminated");
   return { end: await child.ended, lost: lost.aborted ? String(lost.reason) : undefined };
 }
@@ -65,5 +66,5 @@ export async function runHolding(
 function startGroup(processes: ProcessRunner, command: GroupCommand): RunningGroup {
   if (processes.startGroup !== undefined) return processes.startGroup(command);
   const child = processes.start({ ...command, output: "inherit" });
-  return { ...child, allow: () => {}, emptied: child.ended.then(() => {}) };
+  return { ...child, allow: () => {}, hasLostWatchdog: () => false, emptied: child.ended.then(() => {}) };
 }

@@ -1,5 +1,5 @@
 /** A session that exists as long as this process: the lease of core/time/lease.ts, over `Api`. */
-import type { Clock } from "../../../core/ports/clock.ts";
+import type { Clock, Timer } from "../../../core/ports/clock.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { startLease, ttlDefault } from "../../../core/time/lease.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
@@ -12,6 +12,7 @@ import { fieldsOf } from "../api/fields.ts";
 
 /** The limit for removing something that would also expire by itself. */
 export const tidyingMax: Millis = 3_000;
+export const retryPause: Millis = 1_000;
 
 export interface SessionOptions {
   readonly name: string;
@@ -36,7 +37,8 @@ export interface LockSession {
 
 /** Says whether a later attempt may succeed. */
 export function isTemporary(error: unknown): boolean {
-  const status = error instanceof ApiError ? error.status : undefined;
+  if (!(error instanceof ApiError)) return !(error instanceof Error) || isTemporary(error.cause);
+  const { status } = error;
   return status === undefined || status === 429 || status >= 500;
 }
 
@@ -59,10 +61,7 @@ export async function createLockSession(api: Api, clock: Clock, { name, node, be
       if (typeof id !== "string") throw new ApiError("the answer names no session");
       return id;
     },
-    renew: (extend, id, timeout) =>
-      extend(() => put(`renew/${id}`, timeout)).catch((error: unknown) => {
-        if (!isTemporary(error)) throw error;
-      }),
+    renew: (extend, id, timeout) => hedge(clock, ended, () => extend(() => put(`renew/${id}`, timeout))),
     onExtended(until) {
       exclusiveUntil = until;
       onRenewed?.();
@@ -83,4 +82,19 @@ export async function createLockSession(api: Api, clock: Clock, { name, node, be
       await destroyed;
     },
   };
+}
+
+/**
+ * Repeats a request until one succeeds, one is refused, or `stop`. It does not wait for earlier
+ * ones, because a request that went to a failed leader hangs even after the election.
+ */
+function hedge(clock: Clock, stop: Cancel, request: () => Promise<unknown>): Promise<unknown> {
+  let next: Timer | undefined;
+  return new Promise((resolve, reject) => {
+    const send = (): void => {
+      next = clock.after(retryPause, () => (stop.aborted ? resolve(undefined) : send()));
+      request().then(resolve, (error: unknown) => isTemporary(error) || reject(error));
+    };
+    send();
+  }).finally(() => next?.cancel());
 }

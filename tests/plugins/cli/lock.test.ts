@@ -31,10 +31,11 @@ class SignalledHost extends FakeHost {
   }
 }
 
-function httpClientOf({ app }: AgentUnderTest, asked: string[]): HttpClient {
+function httpClientOf({ app }: AgentUnderTest, asked: string[], network: { drops?: RegExp }): HttpClient {
   return {
     async request({ method, url, headers, body, cancel }) {
       asked.push(`${method} ${url}`);
+      if (network.drops?.test(url)) return new Promise(() => {});
       const request = new Request(url, {
         method,
         headers: { ...(headers as Record<string, string>), ...(body && { "Content-Length": String(body.length) }) },
@@ -72,10 +73,11 @@ function lock(agent: AgentUnderTest, ...words: readonly string[]) {
   };
   const state: { code?: number } = {};
   const asked: string[] = [];
+  const network: { drops?: RegExp } = {};
   // Does not use the command table, because that loads commands from the disk when they are called.
   const parsed = parseFlags(command.flags, words);
   assert.ok(parsed.kind === "parsed");
-  const context = { argv: host.argv, host, httpClient: httpClientOf(agent, asked), clock: agent.clock, processes };
+  const context = { argv: host.argv, host, httpClient: httpClientOf(agent, asked, network), clock: agent.clock, processes };
   const call = { ...parsed, context: context as unknown as CliContext, flags: parsed.values, args: parsed.positional };
   void command.run(call).then(
     (code) => {
@@ -87,7 +89,7 @@ function lock(agent: AgentUnderTest, ...words: readonly string[]) {
       state.code = error.exitCode;
     },
   );
-  return { host, children, state, asked };
+  return { host, children, state, asked, network };
 }
 
 /**
@@ -96,6 +98,11 @@ function lock(agent: AgentUnderTest, ...words: readonly string[]) {
  */
 async function quiet(): Promise<void> {
   for (let turn = 0; turn < 200; turn++) await settle();
+}
+
+async function passSeconds({ clock }: AgentUnderTest, seconds: number): Promise<void> {
+  await quiet();
+  for (let second = 0; second < seconds; second++) await clock.advance(1_000).then(quiet);
 }
 
 async function keysOf({ app }: AgentUnderTest): Promise<readonly string[]> {
@@ -241,6 +248,41 @@ describe("consul lock", () => {
       assert.deepEqual([new Set(fences).size, fences[0]], [limit + 1, Math.max(...fences)]);
     });
 
+    it(`a holder whose blocking read hangs still notices that its ${kind} is deleted`, async () => {
+      const agent = await createAgentUnderTest();
+      const { children, network } = lock(agent, `-n=${limit}`, "a", "x");
+      network.drops = /index=/;
+      await quiet();
+      await agent.app.fetch(new Request("http://127.0.0.1/v1/kv/a?recurse", { method: "DELETE" }), {
+        host: "127.0.0.1",
+        port: 1,
+      });
+      await passSeconds(agent, 14);
+      assert.deepEqual(only(children).signals, ["SIGTERM", "SIGKILL"]);
+    });
+
+    it(`a waiter whose blocking read hangs still gets the ${kind}`, async () => {
+      const { agent, contend, children } = await held();
+      const waiter = contend();
+      waiter.network.drops = /index=/;
+      await quiet();
+      for (const child of children) child.end(done);
+      await passSeconds(agent, 8);
+      assert.equal(waiter.children.length, 1);
+    });
+
+    it(`the release of a ${kind} is repeated when it gets no answer`, async () => {
+      const agent = await createAgentUnderTest();
+      const { children, network, state } = lock(agent, `-n=${limit}`, "a", "x");
+      await quiet();
+      network.drops = /kv/;
+      only(children).end(done);
+      await quiet();
+      delete network.drops;
+      await passSeconds(agent, 9);
+      assert.deepEqual([state.code, await keysOf(agent)], [0, []]);
+    });
+
     it(`a child is killed without a grace period when another holds its ${kind} already`, async () => {
       const { contend, deleteKeys, children } = await held();
       await deleteKeys();
@@ -269,6 +311,17 @@ describe("consul lock", () => {
     only(first.children).end(done);
     await quiet();
     assert.equal(waiter.children.length, 1);
+  });
+
+  it("a child runs on when requests are lost until shortly before the end of the lease", async () => {
+    const agent = await createAgentUnderTest();
+    const { children, network } = lock(agent, "a", "x");
+    await quiet();
+    network.drops = /./;
+    await passSeconds(agent, 10);
+    delete network.drops;
+    await passSeconds(agent, 5);
+    assert.deepEqual(only(children).signals, []);
   });
 
   it("an interrupt ends the child and releases the lock", async () => {
