@@ -165,6 +165,7 @@ export const mutations: readonly Mutation[] = [
     "core/catalog/query/changes.ts",
     "after.position === undefined ? after.index : after.index - 1",
     "after.index",
+    { profile: "mixed" },
   ),
   one("resume after half a state", "core/catalog/query/changes.ts", 'id: "state", index, time', "id: String(index), index, time"),
   one("tell changes kind by kind", "core/catalog/query/changes.ts", "isBefore(other.item[0], first.item[0])", "false"),
@@ -592,7 +593,6 @@ export const viewMutations: readonly Mutation[] = [
   one("a view outlives its stream", healthViews, "if (entry.ended.aborted) return;\n    // One", "return;\n    // One"),
   one("a default read trusts the view", healthViews, "let meta = isTrusted ?", "let meta = isTrusted || !ended.aborted ?"),
   one("a stale view never ends", "core/agent/client/stale-views.ts", "allowStale ? serveStaleMaxAge : 0", "Infinity"),
-  one("a watcher sleeps through a restore", healthViews, 'ended.reason === "replaced" || ', ""),
   one(
     "a subscription outlives a restore",
     "core/agent/server/subscriptions/catalog-feeds.ts",

@@ -14,6 +14,7 @@
  *   a whole disk is readable       a server that refuses to start has a damaged disk
  *   acknowledged means durable     what a follower acknowledges, its disk would show after a crash
  *   acknowledged means equal       …and is what the leader of that term has there
+ *   only acknowledgements count    a leader counts no entry that a follower has only in memory
  *   commit never falls             in one life of a server
  *   a stalled leader steps down    the disk of a leader that is behind a majority finishes something in each election timeout
  *   a server that cannot write goes on       a failed write ends no process; liveness shows that it writes again
@@ -117,6 +118,8 @@ export class Ledger {
   /** When the end of a session was first applied, by its index. */
   readonly #endedAt = new Map<LogIndex, Millis>();
   readonly #promisedUntil = new Map<string, Millis>();
+  /** The highest index that each follower has ever acknowledged as durable. */
+  readonly #acknowledgedBy = new Map<NodeId, LogIndex>();
   #voters: readonly NodeId[] | undefined;
   hashesCompared = 0;
 
@@ -154,7 +157,7 @@ export class Ledger {
   /** A message leaves. */
   said(message: RaftMessage, disk: Claims): void {
     const promised = this.#of(message.from);
-    // Such a reply promises nothing; `took` shows it if a leader counts it all the same.
+    // Such a reply promises nothing; `stepped` shows it if a leader counts it all the same.
     if ("cannotWrite" in message) return;
     if (message.kind === "preVote" || message.kind === "preVoteReply") return;
     if (message.term > promised.term) promised.term = message.term;
@@ -166,6 +169,7 @@ export class Ledger {
     if (message.kind === "voteReply" && message.granted) this.#voted(promised, message.from, message.term, message.to);
     else if (message.kind === "vote") this.#voted(promised, message.from, message.term, message.from);
     else if (message.kind === "appendReply" && message.accepted) {
+      this.#acknowledgedBy.set(message.from, Math.max(message.index, this.#acknowledgedBy.get(message.from) ?? 0));
       check(
         disk.last >= message.index,
         "acknowledged means durable",
@@ -259,6 +263,11 @@ export class Ledger {
    * by its own clock. `leaseTerms`: in which terms somebody now has a lease.
    */
   stepped(id: NodeId, machine: RaftMachine, diskMillis: number, election: number, leaseTerms: () => readonly Term[]): void {
+    if (machine.role === "leader")
+      for (const [follower, index] of this.#acknowledgedBy) {
+        const match = follower === id ? 0 : (machine.progressOf(follower)?.match ?? 0);
+        check(match <= index, "only acknowledgements count", () => `${id} counts ${match} for ${follower}, which has ${index}`);
+      }
     const promised = this.#of(id);
     check(
       machine.commitIndex >= promised.commit,
