@@ -35,7 +35,11 @@ async function replayCalls(calls: readonly RecordedCall[], steps: readonly Excha
   const connect = { enabled: true, ca_config: { cluster_id: "29585367-300c-87cf-af3c-73b90f39b336" } };
   const { server, rpc } = await recordedServer({ connect });
   await using _ = server;
-  await registerRecordedClient(server, { ID: "21c6666d-5462-524e-871a-c0b10966de4c", NodeMeta: { "consul-version": "1.21.4" } });
+  await registerRecordedClient(server, {
+    ID: "21c6666d-5462-524e-871a-c0b10966de4c",
+    Address: "127.32.4.2",
+    NodeMeta: { "consul-version": "1.21.4" },
+  });
   const isAtServer = ({ name = "" }: Exchange) => /^(?:at the server|primary)/.test(name);
   let done = 0;
   await replay.rpc(rpc, calls, async ({ during }) => {
