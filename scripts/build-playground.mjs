@@ -7,7 +7,7 @@ import { build } from "esbuild";
 import { page, pageEntries } from "./build-page.mjs";
 import { licences } from "./licences.mjs";
 
-const playground = "adapters/playground";
+const playground = "scripts/playground";
 const mediaTypes = { ".css": "text/css", ".svg": "image/svg+xml", ".ts": "text/javascript" };
 const common = { bundle: true, minify: true, format: "esm", target: "es2023", write: false, logLevel: "warning" };
 

@@ -52,7 +52,7 @@ const portable = { ...common, outdir: "dist.new", platform: "neutral", splitting
 await build({ ...portable, entryPoints: { rendezvous } });
 await build({
   ...portable,
-  entryPoints: { client: "adapters/client/client.ts", fetch: "adapters/fetch/fetch.ts" },
+  entryPoints: { client: "adapters/client/client.ts", fetch: "adapters/client/fetch/fetch.ts" },
   minify: true,
 });
 const { metafile } = await build({

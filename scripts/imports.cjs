@@ -34,6 +34,7 @@ module.exports = {
   forbidden: [
     ...oneWay,
     rule("every file belongs to a layer", { path: "^(core|adapters|plugins)/", pathNot: within(rows.flat()) }, {}),
+    rule("the product imports no test or script", { path: "^(core|adapters|plugins)/" }, { path: "^(tests|scripts|examples)/" }),
     rule("core knows only core", { path: "^core/(?!codec/cbor\\.ts|structures/ordered-map\\.ts)" }, { pathNot: "^core/" }),
     rule(
       "one importer for each library",
@@ -44,7 +45,7 @@ module.exports = {
     rule("the catalog sees no port", { path: "^core/catalog/" }, { path: "^core/(ports|time)/" }),
     rule(
       "runtimes know only ports",
-      { path: "^adapters/(?!compose/|edge/|fetch/|mesh/|playground/|sim/)([^/]+)/(?!commands\\.ts|main\\.ts|embed\\.ts)" },
+      { path: "^adapters/(?!compose/|edge/|client/fetch/|client/mesh/)([^/]+)/(?!commands\\.ts|main\\.ts|embed\\.ts)" },
       { path: "^(core/(?!ports/|types/|codec/|time/|go/|dns/|version[.]ts)|plugins/|adapters/(?!$1/|shared/|node-api/))" },
     ),
     rule("the page's base imports only lower parts", { path: `${page}base/` }, { path: `${page}(?!base/)` }),

@@ -65,20 +65,14 @@ const layers = {
     ["plugins/cli", ...optional.map((name) => `plugins/${name}`)],
   ],
   adapters: [
-    ["adapters/client", "adapters/shared"],
-    ["adapters/node-api/http-connection", "adapters/sim/checkers", "adapters/fetch"],
+    ["adapters/client", "adapters/shared", "adapters/memory-network"],
+    ["adapters/node-api/http-connection", "adapters/client/fetch"],
     ["adapters/node-api"],
-    ["adapters/sim"],
-    ["adapters/sim/gossip"],
-    ["adapters/sim/group"],
     ["adapters/compose/loading"],
     ["adapters/compose"],
     ["adapters/compose/cluster"],
     ["adapters/node", "adapters/node/launcher", "adapters/bun", "adapters/deno", "adapters/web"],
-    ["adapters/playground/cluster"],
-    ["adapters/playground/shell", "adapters/mesh"],
-    ["adapters/playground/page"],
-    ["adapters/edge", "adapters/playground"],
+    ["adapters/client/mesh", "adapters/edge"],
   ],
 };
 

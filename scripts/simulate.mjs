@@ -14,7 +14,7 @@ const outfile = join(directory, "command.mjs");
 const gossip = process.argv.includes("--gossip");
 try {
   await build({
-    entryPoints: [join(root, gossip ? "adapters/sim/gossip/command.ts" : "adapters/sim/group/command.ts")],
+    entryPoints: [join(root, gossip ? "tests/simulator/gossip/command.ts" : "tests/simulator/group/command.ts")],
     outfile,
     bundle: true,
     format: "esm",

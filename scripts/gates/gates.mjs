@@ -32,7 +32,11 @@ export const gates = {
   style: {
     async "functions of at most 70 lines"() {
       const { longFunctions, plantedLongFunction } = await import("./functions.mjs");
-      return search(program(), longFunctions, plantedLongFunction);
+      return search(
+        [...program(), ...sources(["scripts/playground", "tests/simulator"], /\.tsx?$/)],
+        longFunctions,
+        plantedLongFunction,
+      );
     },
     "prose fits 100 columns and names its subject": () => search(prose(), unclearComments, plantedComment),
     "no retired word is used": () => search([...program(), ...documents()], retiredWords, plantedWord),

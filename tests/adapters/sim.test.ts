@@ -1,4 +1,4 @@
-import { World } from "../../adapters/sim/world.ts";
+import { World } from "../simulator/world.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { rejection } from "../contract/subject.ts";

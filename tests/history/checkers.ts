@@ -1,6 +1,6 @@
 /** Each checker is a pure function of a history. */
-import { type KeyInput, keyModel, type KeyOutput } from "../../adapters/sim/checkers/history.ts";
-import { linearizable, type Model, type Operation } from "../../adapters/sim/checkers/linearizable.ts";
+import { type KeyInput, keyModel, type KeyOutput } from "../simulator/checkers/history.ts";
+import { linearizable, type Model, type Operation } from "../simulator/checkers/linearizable.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { type History, type Lock, lockDelay, type Op, select } from "./history.ts";
 

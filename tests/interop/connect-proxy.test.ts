@@ -1,5 +1,5 @@
 /** Our proxy, `connect` and `serve` in one chain with Consul's proxy, under either agent. */
-import { createClient, connect, serve } from "../../adapters/mesh/mesh.ts";
+import { createClient, connect, serve } from "../../adapters/client/mesh/mesh.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { startMesh } from "../support/mesh.ts";
 import { waitLimit } from "../support/wait-limit.ts";

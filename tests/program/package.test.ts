@@ -18,12 +18,12 @@ import { type Finished, root, run, RunningAgent, runtimeProgram, temporaryFolder
 
 const runtime = process.env["CONSUL_RUNTIME"] ?? "node";
 type Words = readonly [string, ...string[]];
-const commands: Readonly<Record<string, { readonly run: Words; readonly test: Words }>> = {
-  node: { run: [process.execPath], test: [process.execPath, "--test"] },
-  bun: { run: [runtimeProgram("bun"), "--bun"], test: [runtimeProgram("bun"), "test"] },
-  deno: { run: [runtimeProgram("deno"), "run", "-A"], test: [runtimeProgram("deno"), "test", "-A", "--no-check"] },
+const commands: Readonly<Record<string, Words>> = {
+  node: [process.execPath],
+  bun: [runtimeProgram("bun"), "--bun"],
+  deno: [runtimeProgram("deno"), "run", "-A"],
 };
-const { run: program, test } = commands[runtime] as { readonly run: Words; readonly test: Words };
+const program = commands[runtime] as Words;
 
 const nodeTypes = ["--types", "node", "--typeRoots", join(root, "node_modules/@types")];
 
@@ -116,26 +116,12 @@ for (const agent of [client, server, first]) await agent.stop();`;
     assert.equal(code, 0, stderr);
   });
 
-  it("runs the embedding guide's simulation", async () => {
-    writeFileSync(join(app, "simulated.mjs"), embedding.find((code) => code.includes("proconsul/sim")) as string);
-    const { code, stderr } = await start(program, "simulated.mjs");
-    assert.equal(code, 0, stderr);
-  });
-
   it("has the types for the guide's plugins in TypeScript, and loads one", async () => {
     const guide = new Page("docs/guides/plugins.md");
     for (const file of ["racks.ts", "census.ts"]) writeFileSync(join(app, file), guide.take(file), { mode: 0o644 });
     compile("racks.ts", "census.ts", ...nodeTypes);
     const { stdout, stderr } = await start(program, "node_modules/.bin/consul", "discover", "-plugin=racks.ts", "racks");
     assert.match(stdout, /The rack to join/, stderr);
-  });
-
-  it("runs an application's own test of the simulator's page", async () => {
-    const [example] = examples("docs/internals/simulator.md");
-    writeFileSync(join(app, "lock.test.mjs"), example as string);
-    const { code, stdout, stderr } = await start(test, "./lock.test.mjs");
-    assert.equal(code, 0, stdout + stderr);
-    assert.match(stdout + stderr, /a lock with a TTL has one holder/);
   });
 
   /** Compiles as a strict project does that checks its libraries, too. */
@@ -162,22 +148,20 @@ for (const agent of [client, server, first]) await agent.stop();`;
       `import { createAgent } from "proconsul";
 import { httpRoutes, type Route } from "proconsul/http";
 import { AgentError, type Plugin } from "proconsul/plugin";
-import { simulate } from "proconsul/sim";
 const wrong = { path: "/v1/wrong", methods: ["GET"], handle: () => { throw new AgentError("not-found", { message: "No" }); } } as const;
 const plugin: Plugin = { name: "wrong", setup: ({ extend }) => extend<Route>(httpRoutes, wrong) };
 const agent = await createAgent({ listen: "none", plugins: [plugin] });
 const status: number = (await agent.fetch("/v1/wrong")).status; // 404 when the agent knows the class; 500 for any other
 await agent.stop();
 const refused: unknown = await createAgent({ config: { ports: "none" } }).catch((error: unknown) => error);
-const hash: string = (await simulate({ seed: 1, workload: async (client) => void (await client.get("x"))?.value })).hash;
-console.log(status, refused instanceof AgentError && refused.code, hash.length > 0);
-// @ts-expect-error A seed is needed.
-await simulate({}).catch(() => {});
+console.log(status, refused instanceof AgentError && refused.code);
+// @ts-expect-error A plugin needs a name.
+const unnamed: Plugin = { setup() {} };
 `,
     );
     compile("typed.ts");
     const { code, stdout, stderr } = await start(program, "typed.js");
-    assert.equal(stdout, "404 config-invalid true\n", stderr);
+    assert.equal(stdout, "404 config-invalid\n", stderr);
     assert.equal(code, 0, stderr);
   });
 

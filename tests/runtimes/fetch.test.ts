@@ -2,8 +2,8 @@
 import { after, before } from "node:test";
 import { Hono } from "hono";
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
-import type { HttpServer } from "../../adapters/mesh/fetch.ts";
-import { createMeshSender } from "../../adapters/mesh/sender.ts";
+import type { HttpServer } from "../../adapters/client/mesh/fetch.ts";
+import { createMeshSender } from "../../adapters/client/mesh/sender.ts";
 import { cases, codeOf, createSite } from "../adapters/fetch/suite.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";

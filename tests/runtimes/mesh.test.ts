@@ -1,6 +1,6 @@
 /** `connect` and `serve` of `proconsul/client`, on the TLS of the runtime. */
 import { after, before } from "node:test";
-import { connect, createClient, type Handler, serve } from "../../adapters/mesh/mesh.ts";
+import { connect, createClient, type Handler, serve } from "../../adapters/client/mesh/mesh.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
 import { createTls } from "../../adapters/node-api/tls.ts";
 import { ByteReader } from "../../adapters/shared/byte-reader.ts";

@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { World } from "../../adapters/sim/world.ts";
+import { World } from "../simulator/world.ts";
 import { compression } from "../../adapters/node-api/compression.ts";
 import { clockContract } from "../contract/clock.ts";
 import { compressionContract } from "../contract/compression.ts";

@@ -4,9 +4,9 @@
  * slower than the network, so that a group decides before one of its servers knows. The answers to
  * the clients must be linearizable, and a reader of changes must see each write once.
  */
-import { History, type KeyOutput } from "../../adapters/sim/checkers/history.ts";
-import type { SimHost } from "../../adapters/sim/host.ts";
-import { World } from "../../adapters/sim/world.ts";
+import { History, type KeyOutput } from "../simulator/checkers/history.ts";
+import type { SimHost } from "../simulator/host.ts";
+import { World } from "../simulator/world.ts";
 import { Agent, type AgentDependencies } from "../../core/agent/agent.ts";
 import { nodeIdentity } from "../../core/agent/identity.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";

@@ -3,9 +3,9 @@
  * connections, and disks lose data that was not durable. Keys are written through any agent, and a
  * crash loses none of them.
  */
-import { describeOperation } from "../../adapters/sim/checkers/history.ts";
-import type { SimHost } from "../../adapters/sim/host.ts";
-import { World } from "../../adapters/sim/world.ts";
+import { describeOperation } from "../simulator/checkers/history.ts";
+import type { SimHost } from "../simulator/host.ts";
+import { World } from "../simulator/world.ts";
 import type { Agent } from "../../core/agent/agent.ts";
 import { below, between } from "../../core/ports/random.ts";
 import { text } from "../../core/types/bytes.ts";

@@ -16,7 +16,7 @@
  * gets the data of two groups. In the end, when all servers but a lost one can talk, each of them
  * is soon in a group.
  */
-import { World } from "../../adapters/sim/world.ts";
+import { World } from "../simulator/world.ts";
 import { Bootstrap } from "../../core/agent/bootstrap/bootstrap.ts";
 import { decodeRequest, encodeRequest } from "../../core/agent/server/peer-requests.ts";
 import { belongs } from "../../core/agent/leader/autopilot.ts";

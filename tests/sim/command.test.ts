@@ -1,9 +1,9 @@
 /** Tests of scripts/simulate, of scripts/replay, and of the reduction of failing seeds. */
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { main } from "../../adapters/sim/group/command.ts";
-import { asArguments, reduce } from "../../adapters/sim/group/reduce.ts";
-import { faultFamilies } from "../../adapters/sim/group/simulate.ts";
+import { main } from "../simulator/group/command.ts";
+import { asArguments, reduce } from "../simulator/group/reduce.ts";
+import { faultFamilies } from "../simulator/group/simulate.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { hunt, loadMutant, mutations } from "./mutants.ts";
 

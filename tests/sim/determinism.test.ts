@@ -1,12 +1,13 @@
 /**
  * A seed has the same history on every engine. The hashes over all events of twenty seeds are
  * pinned in hashes.txt, and this file runs on Node, Bun and Deno. A change of core/raft,
- * core/catalog or adapters/sim may change the histories. `REWRITE=1 scripts/test sim/determinism`
- * then writes new hashes on one engine, and the others must agree.
+ * core/catalog or tests/simulator may change the histories.
+ * `REWRITE=1 scripts/test sim/determinism` then writes new hashes on one engine, and the others
+ * must agree.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { simulate } from "../../adapters/sim/group/simulate.ts";
+import { simulate } from "../simulator/group/simulate.ts";
 import { assert, describe, it } from "../support/harness.ts";
 
 const file = join(process.env["TEST_ROOT"] as string, "tests/sim/hashes.txt");

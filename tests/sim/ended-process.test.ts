@@ -1,6 +1,6 @@
 /** Other servers probe a server at once when its process has ended (core/swim/probe.ts). */
-import { poolOf } from "../../adapters/sim/gossip/experiments.ts";
-import type { GossipHost } from "../../adapters/sim/gossip/host.ts";
+import { poolOf } from "../simulator/gossip/experiments.ts";
+import type { GossipHost } from "../simulator/gossip/host.ts";
 import { assert, it } from "../support/harness.ts";
 
 it("a server whose process has ended has the whole time of a suspicion to come back", () => {

@@ -2,13 +2,13 @@
  * The gossip protocol keeps its invariants under all faults, and a seed has the same history on
  * every engine.
  *
- * A change of core/swim, core/serf or adapters/sim/gossip may change the histories and their
+ * A change of core/swim, core/serf or tests/simulator/gossip may change the histories and their
  * hashes. `REWRITE=1 scripts/test sim/gossip-determinism` then writes new hashes on one engine, and
  * the others must agree.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { runGossipSeed } from "../../adapters/sim/gossip/swarm.ts";
+import { runGossipSeed } from "../simulator/gossip/swarm.ts";
 import { assert, describe, it, trapAmbient } from "../support/harness.ts";
 
 const hashes = join(process.env["TEST_ROOT"] as string, "tests/sim/gossip-hashes.txt");

@@ -2,7 +2,7 @@
  * Errors planted in the gossip protocol, to measure its simulator: each must be found by the named
  * rule. See mutants.ts.
  */
-import type { runGossipSeed } from "../../adapters/sim/gossip/swarm.ts";
+import type { runGossipSeed } from "../simulator/gossip/swarm.ts";
 import { load, type Mutation } from "./mutants.ts";
 
 export interface GossipMutation extends Mutation {
@@ -160,7 +160,7 @@ export const gossipMutations: readonly GossipMutation[] = [
 
 /** Bundles the swarm with the error in it. */
 export async function loadGossipMutant(mutation: GossipMutation, directory: string): Promise<typeof runGossipSeed> {
-  const module = (await load(mutation, "adapters/sim/gossip/swarm.ts", directory)) as {
+  const module = (await load(mutation, "tests/simulator/gossip/swarm.ts", directory)) as {
     readonly runGossipSeed: typeof runGossipSeed;
   };
   return module.runGossipSeed;

@@ -1,5 +1,5 @@
 /** The gossip protocol in large pools gives the results of docs/internals/gossip-simulation.md. */
-import { gossipMain } from "../../adapters/sim/gossip/command.ts";
+import { gossipMain } from "../simulator/gossip/command.ts";
 import {
   failing,
   forming,
@@ -13,8 +13,8 @@ import {
   variants,
   withStallSensor,
   wronging,
-} from "../../adapters/sim/gossip/experiments.ts";
-import { render, tables } from "../../adapters/sim/gossip/tables.ts";
+} from "../simulator/gossip/experiments.ts";
+import { render, tables } from "../simulator/gossip/tables.ts";
 import { assert, describe, it } from "../support/harness.ts";
 
 describe("a pool of hundreds", () => {

@@ -2,8 +2,8 @@
  * Three servers and a client agent, against forged gossip and cloned machines. The originals run
  * on, so nothing may change: not the group, not the catalog, and no write of the client may fail.
  */
-import type { SimHost } from "../../adapters/sim/host.ts";
-import { World } from "../../adapters/sim/world.ts";
+import type { SimHost } from "../simulator/host.ts";
+import { World } from "../simulator/world.ts";
 import type { Agent } from "../../core/agent/agent.ts";
 import type { Member } from "../../core/api/cluster.ts";
 import { parseIp } from "../../core/go/ip.ts";

@@ -2,8 +2,8 @@
  * Whole agents that must find one another. The network or a server may come late, and their lists
  * of addresses contain their own. Time is virtual.
  */
-import type { SimHost } from "../../adapters/sim/host.ts";
-import { World } from "../../adapters/sim/world.ts";
+import type { SimHost } from "../simulator/host.ts";
+import { World } from "../simulator/world.ts";
 import { Agent } from "../../core/agent/agent.ts";
 import { nodeIdentity } from "../../core/agent/identity.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";

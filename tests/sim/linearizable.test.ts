@@ -1,7 +1,7 @@
 /** Tests the checker of histories with histories whose result is known. */
 import { fc } from "../support/property.ts";
-import { type KeyInput, type KeyOperation, type KeyOutput, keyModel } from "../../adapters/sim/checkers/history.ts";
-import { linearizable } from "../../adapters/sim/checkers/linearizable.ts";
+import { type KeyInput, type KeyOperation, type KeyOutput, keyModel } from "../simulator/checkers/history.ts";
+import { linearizable } from "../simulator/checkers/linearizable.ts";
 import { assert, describe, it } from "../support/harness.ts";
 
 const put = (value: string): KeyInput => ({ kind: "put", value });

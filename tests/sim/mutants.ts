@@ -17,7 +17,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build } from "esbuild";
-import type { Failure, Profile, Recovery, simulate } from "../../adapters/sim/group/simulate.ts";
+import type { Failure, Profile, Recovery, simulate } from "../simulator/group/simulate.ts";
 import type { huntAgents } from "./agent-swarm.ts";
 import type { runLog } from "./log-swarm.ts";
 
@@ -271,7 +271,7 @@ export const mutations: readonly Mutation[] = [
   ),
   one(
     "a stale read with an index that it does not have",
-    "adapters/sim/group/replica.ts",
+    "tests/simulator/group/replica.ts",
     "const index = this.machine.appliedIndex;\n    const record",
     "const index = this.machine.commitIndex;\n    const record",
     { profile: "mixed" },
@@ -626,7 +626,7 @@ export function mutated({ name, file, edits }: Mutation): string {
 
 /** Bundles the simulator with the error in it, and gives its `simulate`. */
 export async function loadMutant(mutation: Mutation, directory: string): Promise<typeof simulate> {
-  const module = (await load(mutation, "adapters/sim/group/simulate.ts", directory)) as { readonly simulate: typeof simulate };
+  const module = (await load(mutation, "tests/simulator/group/simulate.ts", directory)) as { readonly simulate: typeof simulate };
   return module.simulate;
 }
 

@@ -2,7 +2,7 @@
  * Simulated groups must be safe under faults, and answer again afterwards. `SIM_SEEDS` and
  * `SIM_FROM` choose other seeds.
  */
-import { simulate } from "../../adapters/sim/group/simulate.ts";
+import { simulate } from "../simulator/group/simulate.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { run } from "./run.ts";
 

@@ -1,7 +1,7 @@
 /** DNS at a client agent that loses its servers, with whole agents in virtual time. */
 import dnsPacket, { type RecordType } from "dns-packet";
-import type { SimHost } from "../../adapters/sim/host.ts";
-import { World } from "../../adapters/sim/world.ts";
+import type { SimHost } from "../simulator/host.ts";
+import { World } from "../simulator/world.ts";
 import { hashSecret } from "../../core/acl/secrets.ts";
 import type { Agent } from "../../core/agent/agent.ts";
 import type { Command } from "../../core/catalog/model/commands.ts";

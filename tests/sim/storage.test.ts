@@ -1,8 +1,8 @@
 /**
  * The simulated disk keeps the promises of every storage, and really tears, loses and damages data.
  */
-import { SimFiles } from "../../adapters/sim/files.ts";
-import { World } from "../../adapters/sim/world.ts";
+import { SimFiles } from "../simulator/files.ts";
+import { World } from "../simulator/world.ts";
 import { createRandom, seedOf } from "../../adapters/shared/random.ts";
 import type { Storage } from "../../core/ports/storage.ts";
 import { utf8 } from "../../core/types/bytes.ts";

@@ -11,8 +11,8 @@
  *   an election ends
  *   followers forget a silent leader
  */
-import { check, Violation } from "../../adapters/sim/checkers/violation.ts";
-import type { SimHost } from "../../adapters/sim/host.ts";
+import { check, Violation } from "../simulator/checkers/violation.ts";
+import type { SimHost } from "../simulator/host.ts";
 import { checkDefinition } from "../../core/definitions/defaults.ts";
 import { pauseAwareClock } from "../../core/ports/clock.ts";
 import { below, between, type Random } from "../../core/ports/random.ts";

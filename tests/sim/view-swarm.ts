@@ -4,8 +4,8 @@
  * fail. Each answer at the client is compared with the states that the servers' catalogs have had.
  */
 import { gunzipSync, gzipSync } from "node:zlib";
-import type { SimHost } from "../../adapters/sim/host.ts";
-import { World } from "../../adapters/sim/world.ts";
+import type { SimHost } from "../simulator/host.ts";
+import { World } from "../simulator/world.ts";
 import { hashSecret } from "../../core/acl/secrets.ts";
 import type { Agent } from "../../core/agent/agent.ts";
 import { type Consistency, type ReadMeta, viewStalenessMax } from "../../core/api/store.ts";

@@ -3,7 +3,7 @@
  * server's certificate. The attacker therefore forges gossip, and holds, relays and resets
  * connections, but neither reads nor writes them.
  */
-import type { SimHost } from "../../adapters/sim/host.ts";
+import type { SimHost } from "../simulator/host.ts";
 import type { Member } from "../../core/api/cluster.ts";
 import { parseIp } from "../../core/go/ip.ts";
 import type { Address } from "../../core/ports/net.ts";

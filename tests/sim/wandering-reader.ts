@@ -1,5 +1,5 @@
 /** Follows `agent.changes()` at one agent after the other, also at those that are cut off. */
-import type { World } from "../../adapters/sim/world.ts";
+import type { World } from "../simulator/world.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { Change } from "../../core/catalog/model/changes.ts";
 import { below, between } from "../../core/ports/random.ts";

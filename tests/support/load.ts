@@ -13,7 +13,7 @@
 import http from "node:http";
 import { performance } from "node:perf_hooks";
 import { createRandom, seedOf } from "../../adapters/shared/random.ts";
-import { describeOperation, History, type KeyInput, type KeyOutput } from "../../adapters/sim/checkers/history.ts";
+import { describeOperation, History, type KeyInput, type KeyOutput } from "../simulator/checkers/history.ts";
 import { below, type Random } from "../../core/ports/random.ts";
 import { type Group, patiently, type Server } from "./group.ts";
 import { assert } from "./harness.ts";

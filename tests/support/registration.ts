@@ -1,5 +1,5 @@
 /** Registrations for the catalog. A test names only the fields that matter to it. */
-import { registerNode } from "../../adapters/sim/group/workload.ts";
+import { registerNode } from "../simulator/group/workload.ts";
 import type { RegisterCommand } from "../../core/catalog/model/commands.ts";
 import type { CheckFields, ServiceFields } from "../../core/catalog/model/records.ts";
 

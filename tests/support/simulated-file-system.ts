@@ -7,7 +7,7 @@
 import { constants } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
 import type { FileSystem } from "../../adapters/node-api/file-system.ts";
-import { type SimFile, SimFiles } from "../../adapters/sim/files.ts";
+import { type SimFile, SimFiles } from "../simulator/files.ts";
 import { below, type Random } from "../../core/ports/random.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 

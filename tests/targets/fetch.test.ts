@@ -6,7 +6,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
-import { serve } from "../../adapters/mesh/mesh.ts";
+import { serve } from "../../adapters/client/mesh/mesh.ts";
 import { createSite } from "../adapters/fetch/suite.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";

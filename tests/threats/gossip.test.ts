@@ -3,7 +3,7 @@
  * three servers and a client run in the simulator.
  */
 import { parseService } from "../../adapters/compose/given-definitions.ts";
-import { World } from "../../adapters/sim/world.ts";
+import { World } from "../simulator/world.ts";
 import { parseIp } from "../../core/go/ip.ts";
 import type { Address } from "../../core/ports/net.ts";
 import { consulVersion } from "../../core/serf/config.ts";

@@ -11,7 +11,6 @@ For applications:
   proconsul/plugins: The optional features that run on every runtime, to choose from at the edge.
   proconsul/rendezvous: The rendezvous server as a fetch handler, which needs only web APIs.
   proconsul/rendezvous/disk: Stores the data of a rendezvous server in a directory.
-  proconsul/sim: Simulates a group of servers with faults, deterministically from one seed.
 
 For plugins:
   proconsul/plugin: The types of a plugin, of the agent that it extends, and of the runtime's ports.

@@ -2,8 +2,13 @@
 import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
-import { type ConsulError, createClient, type FetchClient, type FetchClientOptions } from "../../../adapters/mesh/fetch.ts";
-import { serve } from "../../../adapters/mesh/mesh.ts";
+import {
+  type ConsulError,
+  createClient,
+  type FetchClient,
+  type FetchClientOptions,
+} from "../../../adapters/client/mesh/fetch.ts";
+import { serve } from "../../../adapters/client/mesh/mesh.ts";
 import { assert } from "../../support/harness.ts";
 import { insist, waitLimit } from "../../support/wait-limit.ts";
 

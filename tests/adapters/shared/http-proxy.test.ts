@@ -1,5 +1,5 @@
 import { createHttpClient } from "../../../adapters/shared/http-client.ts";
-import { World } from "../../../adapters/sim/world.ts";
+import { World } from "../../simulator/world.ts";
 import { proxiesOf } from "../../../core/go/http-proxy.ts";
 import type { HttpClientResponse } from "../../../core/ports/http.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";

@@ -5,7 +5,7 @@
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
 import { type FileStep, WalLog, type WalOpened } from "../../../adapters/shared/wal-log.ts";
 import { encodeMark, markName } from "../../../adapters/shared/wal-mark.ts";
-import { SimFiles, sectorBytes } from "../../../adapters/sim/files.ts";
+import { SimFiles, sectorBytes } from "../../simulator/files.ts";
 import { crc32 } from "../../../core/codec/checksums.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 

@@ -1,7 +1,7 @@
 /** Measures how much longer a call by service name takes than `fetch` with an address. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { createClient } from "../../../adapters/fetch/fetch.ts";
+import { createClient } from "../../../adapters/client/fetch/fetch.ts";
 import { type Figure, median } from "./figures.ts";
 import { put, startServer, type Terms } from "./terms.ts";
 

@@ -3,8 +3,8 @@
  * share.
  */
 import { fc } from "../../support/property.ts";
-import { calmLinks } from "../../../adapters/sim/gossip/network.ts";
-import { GossipWorld } from "../../../adapters/sim/gossip/world.ts";
+import { calmLinks } from "../../simulator/gossip/network.ts";
+import { GossipWorld } from "../../simulator/gossip/world.ts";
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
 import { MemberTable, type MemberState } from "../../../core/swim/members.ts";
 import { Roster, RosterTable } from "../../../core/swim/roster.ts";

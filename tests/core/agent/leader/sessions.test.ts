@@ -5,7 +5,7 @@
 import { SessionTimers } from "../../../../core/agent/leader/sessions.ts";
 import type { Clock } from "../../../../core/ports/clock.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
-import { World } from "../../../../adapters/sim/world.ts";
+import { World } from "../../../simulator/world.ts";
 import { silent } from "../../../support/raft-driver.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 

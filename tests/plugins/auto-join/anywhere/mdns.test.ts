@@ -5,7 +5,7 @@ import { announce } from "../../../../plugins/auto-join/mdns/announce.ts";
 import { interfacesFor } from "../../../../plugins/auto-join/mdns/mdns.ts";
 import { provider } from "../../../../plugins/auto-join/providers/mdns.ts";
 import { openSource } from "../../../../plugins/auto-join/source.ts";
-import { World } from "../../../../adapters/sim/world.ts";
+import { World } from "../../../simulator/world.ts";
 import { configHost } from "../../../core/config/host.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { find, play, runtime, together } from "./scene.ts";

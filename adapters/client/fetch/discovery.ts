@@ -1,0 +1,124 @@
+/** Reads from the agent the discovery chain of a service, and the instances of a target. */
+import type { DiscoveryChain } from "../../../core/connect/discovery-chain.ts";
+import { ConsulError } from "../errors.ts";
+import { pathTo, type Transport } from "../transport.ts";
+import { within } from "../waiting.ts";
+import { Endpoint } from "./balancer.ts";
+import { compileChain, defaultRouter, type Router, type Target } from "./routing.ts";
+import type { Watches } from "./watches.ts";
+
+/** Calls of a service without instances share one explanation for this long. */
+const explanationAgeMax = 1000;
+
+export interface Instances {
+  readonly healthy: readonly Endpoint[];
+  /** Counts the unhealthy ones, too. */
+  readonly count: number;
+  explanation?: { readonly at: number; readonly error: Promise<ConsulError> };
+}
+
+interface Row {
+  readonly Node: { readonly Address: string; readonly Datacenter: string };
+  readonly Service: {
+    readonly Service: string;
+    readonly Address: string;
+    readonly Port?: number;
+    readonly Weights?: { readonly Passing: number; readonly Warning: number };
+    readonly Connect?: { readonly Native?: boolean };
+    readonly Proxy?: { readonly DestinationServiceName?: string };
+  };
+  readonly Checks: readonly { readonly Status: string }[] | null;
+}
+
+export class Discovery {
+  readonly #transport: Transport;
+  readonly #watches: Watches;
+
+  constructor(transport: Transport, watches: Watches) {
+    this.#transport = transport;
+    this.#watches = watches;
+  }
+
+  router(name: string): Router | Promise<Router> {
+    return this.#watches.latest<{ readonly Chain: DiscoveryChain }, Router>(`chain ${name}`, () => ({
+      path: pathTo("/v1/discovery-chain/", name),
+      shape: ({ Chain }) => compileChain(Chain),
+      recover: (error) => (`${error}`.includes("Connect must be enabled") ? defaultRouter(name) : undefined),
+    }));
+  }
+
+  /** "connect" lists the sidecars and the instances that speak mutual TLS themselves. */
+  instances(target: Target, list: "service" | "connect"): Instances | Promise<Instances> {
+    const { ID, Service, Datacenter, Subset } = target;
+    const key = `${list} ${ID} ${Subset?.OnlyPassing ?? false} ${Subset?.Filter ?? ""}`;
+    return this.#watches.latest<readonly Row[], Instances>(key, () => ({
+      path: pathTo(`/v1/health/${list}/`, Service),
+      query: { dc: Datacenter, filter: Subset?.Filter || undefined },
+      shape: (rows, previous) => ({ count: rows.length, healthy: endpointsOf(rows, target, list, previous?.healthy) }),
+    }));
+  }
+
+  /** Whether any instance of the target's service is in the mesh, in any subset or health. */
+  isInMesh({ Service, Datacenter }: Target): boolean | Promise<boolean> {
+    return this.#watches.latest<readonly Row[], boolean>(`mesh ${Datacenter} ${Service}`, () => ({
+      path: pathTo("/v1/health/connect/", Service),
+      query: { dc: Datacenter },
+      // A service does not leave the mesh because its sidecars are gone for a moment.
+      shape: (rows, wasInMesh) => wasInMesh || rows.length > 0,
+    }));
+  }
+
+  /** Says why a target has no healthy instance. */
+  async explain(target: Target, instances: Instances, list: "service" | "connect"): Promise<ConsulError> {
+    const last = instances.explanation;
+    if (instances.count > 0) return new ConsulError("no-instance", `The service "${target.Service}" has no healthy instance`);
+    // In a Worker, the promise of a request that has ended never settles, or workerd rejects it.
+    const isRecent = last && performance.now() - last.at < explanationAgeMax;
+    const shared = isRecent && (await within(last.error, explanationAgeMax).catch((error: unknown) => error));
+    if (shared instanceof ConsulError) return shared;
+    instances.explanation = { at: performance.now(), error: this.#explainEmpty(target, list) };
+    return instances.explanation.error;
+  }
+
+  /** A list is empty both if there is nothing and if the token may see nothing. */
+  async #explainEmpty({ Service: name, Datacenter: dc, Subset }: Target, list: string): Promise<ConsulError> {
+    const get = <Body>(path: string) => this.#transport.send<Body>(path, { query: { dc } });
+    const names = Object.keys(await get<object>("/v1/catalog/services"));
+    if (!names.some((each) => each.toLowerCase() === name.toLowerCase())) {
+      // This read needs service:read, and is refused without it.
+      await get(pathTo("/v1/config/service-defaults/", name)).catch((error: ConsulError) => {
+        if (error.status !== 404) throw error;
+      });
+      return new ConsulError("unknown-service", `No service "${name}" is registered. For a host name, use the global fetch`);
+    }
+    if ((await get<readonly Row[]>(pathTo("/v1/health/service/", name))).length === 0)
+      return new ConsulError("refused", `The token may not see the instances of "${name}". Give it node:read for their nodes`);
+    const where = `${Subset?.Filter ? " in its subset" : ""}${list === "connect" ? " in the mesh" : ""}`;
+    const advice = list === "connect" ? '. The token needs service:read for sidecars. Without TLS, list it in "plaintext"' : "";
+    return new ConsulError("no-instance", `The service "${name}" has no healthy instance${where}${advice}`);
+  }
+}
+
+/** An instance that stays in the list keeps its failures and its running requests. */
+function endpointsOf(rows: readonly Row[], target: Target, list: string, previous: readonly Endpoint[] = []): Endpoint[] {
+  const known = new Map(previous.map((endpoint) => [endpoint.host, endpoint]));
+  const endpoints = new Map<string, Endpoint>();
+  for (const { Node, Service, Checks } of rows) {
+    const worst = ["critical", "maintenance", "warning"].find((status) => Checks?.some(({ Status }) => Status === status));
+    const { Passing = 1, Warning = 1 } = Service.Weights ?? {};
+    const weight = worst === undefined ? Passing : worst === "warning" && !target.Subset?.OnlyPassing ? Warning : 0;
+    // Gateways and other spellings have no certificate for the name.
+    const fits =
+      list === "connect"
+        ? (Service.Proxy?.DestinationServiceName || Service.Service) === target.Service
+        : !Service.Connect?.Native;
+    const address = Service.Address || Node.Address;
+    // Any text can be registered as an address, and one with "/" or "@" would change the URL.
+    if (!(weight > 0 && fits && Service.Port && /^[\w.:-]+$/.test(address))) continue;
+    const fresh = new Endpoint(address, Service.Port, target.Datacenter ?? Node.Datacenter);
+    const endpoint = known.get(fresh.host) ?? fresh;
+    endpoint.weight = weight;
+    endpoints.set(endpoint.host, endpoint);
+  }
+  return [...endpoints.values()];
+}

@@ -1,0 +1,41 @@
+/** The types of `proconsul/fetch`. */
+import type { Client, ClientOptions, Registration, RegistrationOptions } from "../client.ts";
+
+export interface FetchClientOptions extends ClientOptions {
+  /**
+   * The service that this program is. With it, every call uses mutual TLS, except those of the
+   * services in `plaintext`. Only on Node, Bun and Deno.
+   */
+  readonly as?: string;
+  /** Services outside the mesh, which a client with `as` calls without TLS. */
+  readonly plaintext?: readonly string[];
+  /** A watch ends when no call has used it for this many milliseconds. Default: 10 s. */
+  readonly idleTimeout?: number;
+}
+
+/** A server of `node:http`, of `Bun.serve` or of `Deno.serve`. Hono runs on one of these. */
+export type HttpServer =
+  | { address(): unknown; close(): unknown }
+  | { readonly port: number | undefined; stop(): unknown }
+  | { readonly addr: unknown; shutdown(): unknown };
+
+/** Without `address` and `port`, those on which the server listens are registered. */
+export interface ServerRegistrationOptions extends RegistrationOptions {
+  /** False leaves SIGINT and SIGTERM to the program. Default: true. */
+  readonly signals?: boolean;
+}
+
+export interface FetchClient extends Client {
+  /**
+   * Sends a request to a healthy instance of the service that the URL's host names. Follows no
+   * redirect. Rejects with "unknown-service", "no-instance", "refused", "unavailable", "invalid",
+   * or the signal's reason.
+   */
+  readonly fetch: (input: string | URL | Request, init?: RequestInit) => Promise<Response>;
+  register(options: RegistrationOptions): Promise<Registration>;
+  /** Registers a server, and deregisters it before it closes and on SIGINT and SIGTERM. */
+  register(server: HttpServer, options: ServerRegistrationOptions): Promise<Registration>;
+  /** Ends the watches of `fetch`, so that the process can exit. A later call restarts them. */
+  close(): void;
+  [Symbol.dispose](): void;
+}

@@ -1,0 +1,178 @@
+/** The last answers of blocking queries, which run for as long as calls use them. */
+import { ConsulError, isTemporary } from "../errors.ts";
+import type { RequestOptions, Transport } from "../transport.ts";
+import { pause, within } from "../waiting.ts";
+import { watch } from "../watch.ts";
+
+/** Each watch has a connection, and by default an agent accepts 200 from one address. */
+const runningMax = 150;
+const keptMax = 1024;
+/** A watch looks this often whether it is idle, which also shows that it is alive. */
+const tickInterval = 500;
+/**
+ * A watch that has not ticked for this long is replaced. A Worker's timers and connections end
+ * silently with the request that began them, and a function as a service is frozen between calls.
+ */
+const silenceMax = 2000;
+/** A call waits this long for a restarted watch, and then uses the last answer. */
+const refreshWaitMax = 1000;
+
+export interface Source<Body, State> {
+  readonly path: string;
+  readonly query?: RequestOptions["query"];
+  shape(body: Body, previous: State | undefined): State;
+  /** Returns the state that an error stands for, if it stands for one. */
+  recover?(error: unknown): State | undefined;
+}
+
+interface Run {
+  readonly ending: AbortController;
+  readonly startedAt: number;
+  /** Resolves at the first answer or failure. */
+  readonly heard: Promise<void>;
+  hasHeard: boolean;
+  tickedAt: number;
+}
+
+interface Entry {
+  state?: unknown;
+  failure?: unknown;
+  run?: Run | undefined;
+  usedAt: number;
+}
+
+const isAlive = (run: Run | undefined): boolean => run !== undefined && performance.now() - run.tickedAt < silenceMax;
+
+export class Watches {
+  readonly #entries = new Map<string, Entry>();
+  readonly #running = new Set<Entry>();
+  readonly #transport: Transport;
+  readonly #idleTimeout: number;
+  readonly #onIdle: () => void;
+
+  constructor(transport: Transport, idleTimeout: number, onIdle: () => void) {
+    this.#transport = transport;
+    this.#idleTimeout = idleTimeout;
+    this.#onIdle = onIdle;
+  }
+
+  /**
+   * Returns a promise only if it has to wait. That rejects if the token is refused, or if no agent
+   * has ever answered.
+   */
+  latest<Body, State>(key: string, source: () => Source<Body, State>): State | Promise<State> {
+    const entry = this.#entries.get(key) ?? this.#add(key);
+    entry.usedAt = performance.now();
+    const isCurrent = entry.state !== undefined && entry.run?.hasHeard && entry.usedAt - entry.run.tickedAt < silenceMax;
+    return isCurrent ? (entry.state as State) : this.#refreshed(entry, source);
+  }
+
+  async #refreshed<Body, State>(entry: Entry, source: () => Source<Body, State>): Promise<State> {
+    const began = entry.usedAt;
+    // There may be no room for a run yet. One may fall silent, and workerd then rejects `heard`.
+    for (let run: Run | undefined; !run?.hasHeard; ) {
+      run = isAlive(entry.run) ? entry.run : this.#start(entry, source());
+      if (run?.hasHeard) break;
+      const { addresses, timeout } = this.#transport;
+      const waitMax = entry.state === undefined ? timeout * addresses.length + tickInterval : refreshWaitMax;
+      const left = Math.min(began, run?.startedAt ?? began) + waitMax - performance.now();
+      if (left <= 0) break;
+      await (run
+        ? within(run.heard, Math.min(left, tickInterval)).catch(() => (run!.tickedAt = -Infinity))
+        : pause(tickInterval));
+    }
+    if (entry.state !== undefined) return entry.state as State;
+    throw entry.failure ?? new ConsulError("unavailable", `The watch of ${source().path} ended without an answer`);
+  }
+
+  stop(): void {
+    for (const entry of this.#running) this.#end(entry);
+    this.checkIdle();
+  }
+
+  checkIdle(): void {
+    if (this.#running.size === 0) this.#onIdle();
+  }
+
+  #add(key: string): Entry {
+    if (this.#entries.size >= keptMax) {
+      const [oldestKey, oldest] = [...this.#entries].reduce((a, b) => (b[1].usedAt < a[1].usedAt ? b : a));
+      this.#end(oldest);
+      this.#entries.delete(oldestKey);
+    }
+    const entry = { usedAt: 0 };
+    this.#entries.set(key, entry);
+    return entry;
+  }
+
+  #end(entry: Entry): void {
+    const { run } = entry;
+    entry.run = undefined;
+    this.#running.delete(entry);
+    try {
+      run?.ending.abort();
+    } catch {
+      // workerd lets only the request that made a controller abort it. The watch ends with it.
+    }
+  }
+
+  /** Starts nothing while all watches wait for their first answer, because calls wait for them. */
+  #start<Body, State>(entry: Entry, source: Source<Body, State>): Run | undefined {
+    this.#end(entry);
+    if (this.#running.size >= runningMax) {
+      const spare = [...this.#running].filter(({ run }) => run?.hasHeard || !isAlive(run));
+      if (spare.length === 0) return undefined;
+      this.#end(spare.reduce((a, b) => (b.usedAt < a.usedAt ? b : a)));
+    }
+    this.#running.add(entry);
+    let resolve!: () => void;
+    const heard = new Promise<void>((settle) => (resolve = settle));
+    const run: Run = {
+      ending: new AbortController(),
+      startedAt: performance.now(),
+      tickedAt: performance.now(),
+      heard,
+      hasHeard: false,
+    };
+    entry.run = run;
+    void this.#tick(entry, run);
+    void this.#follow(entry, run.ending.signal, source, () => {
+      run.hasHeard = true;
+      resolve();
+    });
+    return run;
+  }
+
+  async #tick(entry: Entry, run: Run): Promise<void> {
+    while (entry.run === run) {
+      run.tickedAt = performance.now();
+      if (run.hasHeard && run.tickedAt - entry.usedAt >= this.#idleTimeout) this.#end(entry);
+      else await pause(tickInterval, run.ending.signal);
+    }
+    this.checkIdle();
+  }
+
+  async #follow<Body, State>(entry: Entry, signal: AbortSignal, source: Source<Body, State>, hear: () => void): Promise<void> {
+    const report = (error: unknown): void => {
+      const recovered = source.recover?.(error);
+      if (recovered !== undefined) entry.state = recovered;
+      else if (entry.state !== undefined) this.#transport.report(error);
+      entry.failure = error;
+      hear();
+    };
+    const options = { signal, ...(source.query && { query: source.query }) };
+    try {
+      for await (const body of watch({ ...this.#transport, report }, source.path, options, (body: Body) => body)) {
+        entry.state = source.shape(body, entry.state as State | undefined);
+        hear();
+      }
+    } catch (error) {
+      // A token that has lost its right also loses what it has learned.
+      if (!isTemporary(error)) entry.state = undefined;
+      entry.failure = error;
+      if (!signal.aborted) this.#end(entry);
+    } finally {
+      hear();
+    }
+  }
+}

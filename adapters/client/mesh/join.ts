@@ -1,0 +1,62 @@
+/** Puts core/connect/mesh on the runtime's ports and on the portable client. */
+import type { AgentLink } from "../../../core/connect/mesh/link.ts";
+import { leafPath, Mesh } from "../../../core/connect/mesh/mesh.ts";
+import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
+import { withTimeout } from "../../../core/time/with-timeout.ts";
+import { messageOf } from "../../../core/types/errors.ts";
+import { ConsulError } from "../errors.ts";
+import { createTransport, pathTo, type Transport } from "../transport.ts";
+import { watch } from "../watch.ts";
+import { createRuntime as onDeno } from "../../deno/runtime.ts";
+import type { FullRuntime } from "../../node-api/runtime.ts";
+import { createRuntime as onNode } from "../../node/runtime.ts";
+import type { AgentOption } from "./types.ts";
+
+export interface Joined {
+  readonly mesh: Mesh;
+  readonly runtime: FullRuntime;
+  readonly transport: Transport;
+  /** Its abort ends the watches of the certificates. */
+  readonly leaving: CancelSource;
+}
+
+export async function join(service: string, { consul = {} }: AgentOption): Promise<Joined> {
+  if (!service) throw new ConsulError("invalid", 'This program needs a name: serve("web", …) or connect(…, { as: "web" })');
+  const transport = createTransport(typeof consul === "string" ? { address: consul } : consul);
+  // Bun differs from Node only in ports that are not used here.
+  const createRuntime = "Deno" in globalThis ? onDeno : onNode;
+  const runtime = createRuntime({ logLevel: "warn", logSink: (line) => transport.report(new Error(line)) });
+  const link = linkOver(transport);
+  const leaving = new CancelSource();
+  try {
+    // A watch would outlive a wrong address or token, and the caller would not learn the reason.
+    await link.ask({ method: "GET", path: leafPath(service) });
+    const mesh = await withTimeout(runtime.clock, transport.timeout, Mesh.join({ ...runtime, link }, service, leaving));
+    return { mesh, runtime, transport, leaving };
+  } catch (error) {
+    leaving.abort();
+    throw failure(`Cannot get the certificates of "${service}"`, error);
+  }
+}
+
+/** Users of the client meet only one class of errors. */
+export function failure(attempt: string, cause: unknown): ConsulError {
+  return cause instanceof ConsulError ? cause : new ConsulError("unavailable", `${attempt}: ${messageOf(cause)}`, { cause });
+}
+
+function linkOver(transport: Transport): AgentLink {
+  const encoded = (path: string): string => pathTo("", path);
+  return {
+    report: transport.report,
+    ask: async ({ path, ...rest }) => transport.send(encoded(path), { ...rest, repeatable: true }),
+    async *watch(path, cancel) {
+      const watching = new AbortController();
+      const end = abortWith(cancel, watching);
+      try {
+        yield* watch(transport, encoded(path), { signal: watching.signal }, (body) => body);
+      } finally {
+        end();
+      }
+    },
+  };
+}

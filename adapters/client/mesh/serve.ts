@@ -1,0 +1,88 @@
+/** `serve`: an HTTP server in the mesh. */
+import { timeoutDefault } from "../../../core/connect/mesh/mesh.ts";
+import type { Address, HttpListener, HttpServeOptions } from "../../../core/ports/mod.ts";
+import type { PeerCertificate } from "../../../core/ports/streams.ts";
+import { assert } from "../../../core/types/errors.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+import { ConsulError } from "../errors.ts";
+import { register } from "../register.ts";
+import type { Transport } from "../transport.ts";
+import { failure, join, type Joined } from "./join.ts";
+import type { Caller, Handler, ServeOptions, Server } from "./types.ts";
+
+const closeTimeMax: Millis = 5_000;
+const limits = { headerBytesMax: 64 * 1024, connectionsPerClientMax: () => 4096 };
+
+export async function openServer(name: string, handler: Handler, options: ServeOptions): Promise<Server> {
+  const { address, bind = address ?? "0.0.0.0", bodyBytesMax } = options;
+  const joined = await join(name, options);
+  let listener: HttpListener | undefined;
+  const stop = async (): Promise<void> => {
+    joined.leaving.abort();
+    await listener?.close(closeTimeMax);
+  };
+  try {
+    listener = await joined.runtime.httpServer.serve({
+      at: { host: bind, port: options.port ?? 0 },
+      tls: () => joined.mesh.tlsOptions(timeoutDefault),
+      ...guarded(joined, handler),
+      limits: { ...limits, ...(bodyBytesMax !== undefined && { bodyBytesMax }) },
+    });
+    const { port } = listener.local as Address;
+    const registration = await register(markingNative(joined.transport), { ...options, name, port });
+    let closed: Promise<void> | undefined;
+    const close = (): Promise<void> => (closed ??= registration.deregister().finally(stop));
+    return { id: registration.id, port, close, [Symbol.asyncDispose]: close };
+  } catch (error) {
+    await stop();
+    throw failure(`Cannot serve "${name}"`, error);
+  }
+}
+
+/**
+ * Authorizes each request, so that a kept connection does not outlive a denial. That comes before
+ * the body, so that a denied caller cannot fill the memory.
+ */
+function guarded({ mesh, transport }: Joined, handler: Handler): Pick<HttpServeOptions, "refusal" | "fetch"> {
+  const allowed = new WeakMap<PeerCertificate, Caller>();
+  const fail = (error: unknown, status: number, text: string, headers = {}): Response => {
+    transport.report(error);
+    return new Response(text, { status, headers });
+  };
+  return {
+    async refusal(peer) {
+      try {
+        const { caller, isAllowed } = await mesh.authorize(peer);
+        const { service, datacenter } = caller;
+        if (!isAllowed) return new Response(`Intentions do not allow ${service} to call ${mesh.service}`, { status: 403 });
+        if (peer) allowed.set(peer, { service, datacenter });
+        return undefined;
+      } catch (error) {
+        const text = "The caller could not be authorized";
+        // A caller can show a newer certificate only on a new connection.
+        return error instanceof ConsulError ? fail(error, 503, text) : fail(error, 403, text, { connection: "close" });
+      }
+    },
+    async fetch(request, _from, peer) {
+      const caller = peer && allowed.get(peer);
+      assert(caller !== undefined, "the server asks for a refusal before each request");
+      try {
+        const response = await handler(request as Request, caller);
+        // A handler without types may return anything, and `Response.error()` has the status 0.
+        if (response?.status > 0) return response;
+        throw new ConsulError("invalid", `The handler of "${mesh.service}" must return a Response with a status`);
+      } catch (error) {
+        return fail(error, 500, "Internal Server Error");
+      }
+    },
+  };
+}
+
+/** Adds the one field that the portable client, with its budget of bytes, has no use for. */
+function markingNative(transport: Transport): Transport {
+  const sendTo: Transport["sendTo"] = (agent, path, request) => {
+    const native = path === "/v1/agent/service/register" && { body: { ...(request.body as object), Connect: { Native: true } } };
+    return transport.sendTo(agent, path, { ...request, ...native });
+  };
+  return { ...transport, sendTo };
+}

@@ -1,0 +1,151 @@
+import { below, between, type Random } from "../../core/ports/random.ts";
+import type { Storage } from "../../core/ports/storage.ts";
+import { AgentError } from "../../core/types/errors.ts";
+import type { Millis } from "../../core/types/ids.ts";
+import { WalRaftStore } from "../../adapters/shared/raft-store.ts";
+import { SnapshotFiles } from "../../adapters/shared/snapshot-files.ts";
+import type { Machine } from "../../adapters/memory-network/context.ts";
+import { type DiskPace, SimDirectory } from "./directory.ts";
+import { SimFileStore } from "./file-store.ts";
+import { SimFiles, sectorBytes } from "./files.ts";
+
+/** Fault parameters, drawn at random for each seed. */
+export interface DiskFaults {
+  /** How long a sync takes. */
+  latencyMin: Millis;
+  latencyMax: Millis;
+  /** Until then no sync completes: a disk that hangs. */
+  stalledUntil: Millis;
+  /** Per mille of syncs that take {@link stallMin} to {@link stallMax}. */
+  stalls: number;
+  /** Per mille of syncs that fail: nobody knows then what is stored. */
+  errors: number;
+  /** Where a segment of the log ends. */
+  segmentBytes: number;
+  /** By how much the log's file grows at once. */
+  extendBytes: number;
+}
+
+const stallMin: Millis = 100;
+const stallMax: Millis = 1500;
+
+/**
+ * One machine's data directory: the log and the snapshots of a real one (adapters/shared), on
+ * simulated files. A power failure takes what was not synced, in whole, in part or not at all;
+ * `log`, `snapshots` and `files` can be hurt besides.
+ */
+export class SimDisk {
+  readonly faults: DiskFaults = {
+    latencyMin: 0.1,
+    latencyMax: 1,
+    stalledUntil: 0,
+    stalls: 0,
+    errors: 0,
+    segmentBytes: 65_536,
+    extendBytes: 4096,
+  };
+  readonly log: SimFiles;
+  readonly snapshots: SimFiles;
+  readonly files: SimFiles;
+  readonly #host: Machine;
+  readonly #random: Random;
+  #open = false;
+
+  constructor(host: Machine, random: Random) {
+    this.#host = host;
+    this.#random = random;
+    this.log = new SimFiles(random.fork("log"));
+    this.snapshots = new SimFiles(random.fork("snapshots"));
+    this.files = new SimFiles(random.fork("files"));
+  }
+
+  async open(): Promise<Storage> {
+    if (this.#open) {
+      throw new AgentError("storage-failed", {
+        message: `Cannot open the data directory of ${this.#host.name}: it is in use`,
+      });
+    }
+    this.#open = true;
+    const pace = this.#pace();
+    const directory = (name: string, files: SimFiles): SimDirectory =>
+      new SimDirectory(`${this.#host.name}/${name}`, files, pace);
+    const raft = new WalRaftStore({
+      directory: directory("wal", this.log),
+      randomBytes: (length) => Uint8Array.from({ length }, () => this.#random.uint32() & 255),
+      onTornTail: () => {},
+      clock: { after: (delay, fire) => this.#host.plan(delay, () => this.#host.deliver(fire)) },
+      segmentBytes: this.faults.segmentBytes,
+      extendBytes: this.faults.extendBytes,
+      sectorBytes,
+    });
+    const snapshots = new SnapshotFiles({
+      directory: directory("snapshots", this.snapshots),
+      clock: { wall: () => Math.floor(this.#host.now) },
+      onDamaged: () => {},
+    });
+    const files = new SimFileStore(directory("files", this.files));
+    await files.open();
+    return {
+      raft,
+      snapshots,
+      files,
+      close: async () => {
+        await raft.close();
+        this.#open = false;
+      },
+    };
+  }
+
+  /** Replaces all files with another machine's, like a snapshot of a virtual machine. */
+  copyFrom(other: SimDisk): void {
+    for (const part of ["log", "snapshots", "files"] as const) {
+      for (const name of this[part].list()) this[part].remove(name);
+      for (const name of other[part].list()) {
+        this[part].perform({ kind: "create", name, bytes: other[part].read(name) });
+        this[part].perform({ kind: "sync", name });
+      }
+      this[part].perform({ kind: "syncNames" });
+    }
+  }
+
+  /** No file on it may grow. */
+  set full(full: boolean) {
+    for (const files of [this.log, this.snapshots, this.files]) files.full = full;
+  }
+
+  crash(how: "power" | "process"): void {
+    this.#open = false;
+    if (how === "power") for (const files of [this.log, this.snapshots, this.files]) files.powerFailure();
+  }
+
+  #pace(): DiskPace {
+    const host = this.#host;
+    const { life } = host;
+    return {
+      get alive() {
+        return host.up && host.life === life;
+      },
+      sync: (act) =>
+        new Promise((resolve, reject) => {
+          const { errors } = this.faults;
+          const fails = errors > 0 && below(this.#random, 1000) < errors;
+          // The disk works on while the process is paused.
+          host.plan(this.#latency(), () => {
+            if (!fails) act();
+            host.deliver(fails ? () => reject(ioError()) : resolve);
+          });
+        }),
+    };
+  }
+
+  #latency(): Millis {
+    const { latencyMin, latencyMax, stalls, stalledUntil } = this.faults;
+    const stalled = stalls > 0 && below(this.#random, 1000) < stalls;
+    const latency = stalled ? between(this.#random, stallMin, stallMax) : between(this.#random, latencyMin, latencyMax);
+    return Math.max(latency, stalledUntil - this.#host.now);
+  }
+}
+
+function ioError(): AgentError {
+  return new AgentError("storage-failed", { message: "input/output error" });
+}
