@@ -32,6 +32,8 @@ const backoffMax: Millis = 2000;
 export const pingInterval: Millis = 5000;
 /** A connection that lasted this long counts as a good one. */
 const settledAfter: Millis = 500;
+/** A request delays others for at most this long, while an outdated connection drains. */
+const drainTimeout: Millis = 1000;
 /** Requests that were sent and not yet answered. */
 const requestsMax = 16_384;
 /** Messages that are kept while the link dials. Beyond this, the oldest are dropped. */
@@ -59,6 +61,7 @@ export interface LinkOptions {
 
 interface Asked {
   readonly frame: Bytes;
+  readonly sentAt: Millis;
   readonly resolve: (answer: Bytes) => void;
   readonly reject: (error: AgentError) => void;
   readonly timer: Timer;
@@ -166,8 +169,9 @@ export class Link {
    */
   request(body: Bytes, timeout: Millis): Promise<Bytes> {
     const { clock, to } = this.#options;
+    this.#endIfOutdated();
     const outbox = this.#outbox;
-    if (outbox === undefined)
+    if (outbox === undefined || this.#isDraining())
       return Promise.reject(new AgentError("connection-refused", { message: `no connection to the server ${to}` }));
     if (this.#asked.size >= requestsMax)
       return Promise.reject(new AgentError("rate-limited", { message: `${requestsMax} requests wait for the server ${to}` }));
@@ -179,7 +183,7 @@ export class Link {
         reject(new AgentError("timeout", { message: `the server ${to} did not answer in time` }));
       });
       const frame = encodeFrame(frameType.request, body, id);
-      this.#asked.set(id, { frame, resolve, reject, timer });
+      this.#asked.set(id, { frame, sentAt: clock.monotonic(), resolve, reject, timer });
       outbox.push(frame, false);
     });
   }
@@ -295,9 +299,23 @@ export class Link {
    * until no request is under way, because the outcome of that request would be unknown.
    */
   #endIfOutdated(): void {
-    if (this.#edition === this.#options.streams.edition?.() || this.#state !== "open" || this.#asked.size > 0) return;
+    if (!this.#isOutdated() || this.#state !== "open" || this.#asked.size > 0) return;
     this.#outbox = undefined;
     this.#stream?.abort(new AgentError("cancelled", { message: "the settings of TLS have changed" }));
+  }
+
+  /**
+   * Under load, some request is always under way. So an outdated connection takes no further ones,
+   * and their senders retry on the next connection.
+   */
+  #isDraining(): boolean {
+    if (!this.#isOutdated()) return false;
+    const [oldest] = this.#asked.values();
+    return oldest !== undefined && this.#options.clock.monotonic() - oldest.sentAt < drainTimeout;
+  }
+
+  #isOutdated(): boolean {
+    return this.#edition !== this.#options.streams.edition?.();
   }
 
   #onError(error: unknown): void {

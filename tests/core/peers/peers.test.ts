@@ -173,6 +173,7 @@ async function side(
     readonly datacenter?: string;
     readonly life?: string;
     readonly report?: Partial<ServerStatus>;
+    readonly edition?: () => number;
     readonly log?: (message: string) => void;
     readonly answer?: (from: string, body: Bytes) => Promise<Bytes>;
   } = {},
@@ -186,7 +187,7 @@ async function side(
   const peers = new Peers({
     clock: world.clock,
     random: constantRandom(0.5),
-    streams,
+    streams: { ...streams, edition: more.edition ?? (() => 0) },
     logger: { ...(silent as object), log: (_level: string, message: string) => more.log?.(message) } as never,
     nodeId: id,
     datacenter: more.datacenter ?? "dc1",
@@ -487,5 +488,44 @@ describe("a write whose leader was lost", () => {
     const sent = encodeFailure(new AgentError("leadership-lost", { message }));
     assert.deepEqual([...sent], [...encode(["no-leader", message])]);
     assert.equal(decodeFailure(sent).code, "leadership-lost");
+  });
+});
+
+describe("a link after a change of the TLS settings", () => {
+  /** Each request names the milliseconds that its response takes. */
+  async function linkWithPendingRequest(duration: number) {
+    const world = new VirtualWorld();
+    let edition = 0;
+    const a = await side(world, "a", "10.0.0.1", { edition: () => edition });
+    await side(world, "b", "10.0.0.2", {
+      answer: (_from, body) => new Promise((resolve) => world.clock.after(Number(text(body)), () => resolve(utf8("done")))),
+    });
+    a.peers.connectTo(new Map([["b", located("10.0.0.2")]]));
+    await world.pass(1000);
+    const send = (millis: number) => a.peers.request("b", utf8(String(millis)), 10_000).then(text, ({ code }) => code);
+    const pending = send(duration);
+    edition++;
+    a.resets.length = 0;
+    return { world, send, pending, resets: a.resets };
+  }
+
+  it("a server link reconnects with new TLS settings although requests always overlap, and aborts none", async () => {
+    const { world, send, pending, resets } = await linkWithPendingRequest(100);
+    const results = [pending];
+    for (let count = 0; count < 10; count++) {
+      await world.pass(50);
+      results.push(send(100));
+    }
+    assert.deepEqual(resets, ["b", "b"], "the old connection has ended, and a new one is open");
+    await world.pass(200);
+    assert.match((await Promise.all(results)).join(" "), /^done( connection-refused)+( done)+$/);
+  });
+
+  it("a server link with outdated TLS settings accepts requests again while a slow one keeps it open", async () => {
+    const { world, send, pending } = await linkWithPendingRequest(5000);
+    await world.pass(1000);
+    const later = send(10);
+    await world.pass(5000);
+    assert.deepEqual([await pending, await later], ["done", "done"]);
   });
 });
