@@ -93,13 +93,30 @@ class ClientSession implements Http2Client {
     this.#link = new Link(connection, { clock, turns }, (duplex) =>
       http2().connect("http://localhost", { createConnection: () => duplex, settings: { enablePush: false } }),
     );
+    this.#link.session.on("goaway", (code: number) => {
+      if (code !== 0) this.#link.fail(`the server closed the connection with code ${code}`);
+    });
     this.closed = this.#link.closed;
+  }
+
+  ping(): Promise<void> {
+    const { session } = this.#link;
+    return new Promise((resolve, reject) => {
+      const fail = (): void => reject(sessionEnded());
+      const send = (): void => {
+        if (session.closed || session.destroyed) fail();
+        else session.ping((error) => (error ? fail() : resolve()));
+      };
+      // The runtimes cancel a ping that precedes the preface.
+      if (session.connecting) session.once("connect", send);
+      else send();
+      void this.closed.then(fail);
+    });
   }
 
   request(headers: readonly string[], body: Bytes): NodeStream {
     const { session } = this.#link;
-    if (session.closed || session.destroyed)
-      throw new AgentError("connection-closed", { message: "http2: the session has ended" });
+    if (session.closed || session.destroyed) throw sessionEnded();
     const sent = session.request(headersObject(headers), { endStream: false });
     const stream = new NodeStream(sent, []);
     for (const event of ["response", "trailers"])
@@ -145,6 +162,7 @@ class Link<Session extends NodeSession> {
     this.#duplex.on("error", () => {}); // the session reports it
     for (const event of ["finish", "close"]) this.#duplex.on(event, () => void this.#end());
     this.session = open(this.#duplex);
+    deferDestroy(this.session);
     this.session.on("error", (error) => this.fail(messageOf(error)));
     this.closed = this.#run();
   }
@@ -204,6 +222,19 @@ class Link<Session extends NodeSession> {
     const finished = this.#connection.closeWrite().then(() => this.closed);
     await withTimeout(clock, lingerTimeout, finished).catch(() => this.#connection.abort(closed()));
   }
+}
+
+/**
+ * Some frames, such as GOAWAY, make node:http2 destroy the session from within its parser. Deno 2.9
+ * then goes on with freed memory, so any peer could crash the process.
+ */
+function deferDestroy(session: NodeSession): void {
+  const destroy = session.destroy.bind(session);
+  session.destroy = (...args) => queueMicrotask(() => destroy(...args));
+}
+
+function sessionEnded(): AgentError {
+  return new AgentError("connection-closed", { message: "http2: the session has ended" });
 }
 
 function closed(): AgentError {

@@ -28,7 +28,7 @@ export interface Http2ServeOptions {
 }
 
 export interface Http2Session {
-  /** Resolves when the connection has ended: with the reason, if the peer broke a rule. */
+  /** Resolves when the connection has ended: with the reason, if the peer broke a rule or gave one. */
   readonly closed: Promise<Error | undefined>;
   /** Accepts no further streams, and ends the connection after the last one. */
   close(): void;
@@ -37,6 +37,8 @@ export interface Http2Session {
 export interface Http2Client extends Http2Session {
   /** Throws `connection-closed` if the session has ended. */
   request(headers: Http2Headers, body: Bytes): Http2Stream;
+  /** Resolves when the peer has acknowledged. Rejects with `connection-closed`. */
+  ping(): Promise<void>;
 }
 
 export interface Http2Stream {

@@ -37,6 +37,7 @@ export function http2Contract(subject: Http2Subject): void {
     exchanges(subject, served);
     endings(served);
     floods(served);
+    fatalFrames(subject);
   });
 }
 
@@ -188,5 +189,45 @@ function floods(served: Claim): void {
     peer.send(frame(frameType.headers, flag.endHeaders | flag.endStream, 1, block));
     await peer.until(() => peer.isClosed || peer.stream(1).hasEnded || peer.stream(1).reset !== undefined);
     assert.equal(seen, 0);
+  });
+}
+
+/** A crash of the runtime ends the whole test file. */
+function fatalFrames(subject: Http2Subject): void {
+  const settings = frame(frameType.settings, 0, 0);
+  const frames = [
+    settings,
+    requestFrame(1),
+    frame(frameType.goAway, 0, 0, concat([word(0x7fffffff), word(0)])),
+    frame(frameType.goAway, 0, 0, concat([word(1), word(2)])),
+    frame(frameType.ping, 1, 0, new Uint8Array(8)),
+    frame(frameType.reset, 0, 1, cancelCode),
+  ];
+  const sequences = frames.flatMap((first) => frames.map((second) => concat([settings, first, second, ...frames])));
+
+  claim(subject, "an HTTP/2 server survives frames that follow GOAWAY or an unsolicited ping acknowledgement", async () => {
+    for (const sequence of sequences) {
+      const { near, listener, session } = await serve(subject, { answer: noContent });
+      near.write(concat([preface, sequence]));
+      await near.closeWrite();
+      await session.closed;
+      near.abort(new Error("the test is done"));
+      await listener.close();
+    }
+  });
+
+  claim(subject, "an HTTP/2 client survives frames that follow GOAWAY, and rejects later pings", async () => {
+    for (const sequence of sequences) {
+      const { near, far, listener } = await pair(subject);
+      const client = subject.runtime.http2.connect(near);
+      const pinged = client.ping().catch(() => {});
+      await far.read();
+      far.write(sequence);
+      await far.closeWrite();
+      await Promise.all([pinged, client.closed]);
+      await assert.rejects(client.ping(), { code: "connection-closed" });
+      far.abort(new Error("the test is done"));
+      await listener.close();
+    }
   });
 }

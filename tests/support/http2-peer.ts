@@ -1,6 +1,6 @@
 /** A client of HTTP/2 that sends whatever frames a test wants, and keeps those that it gets. */
 import { Buffer } from "node:buffer";
-import { decodeHeaders, encodeHeaders, type Header } from "../../core/codec/hpack.ts";
+import { decodeHeaders, encodeHeaders, type Header } from "./hpack.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";
 import { waitLimit } from "./wait-limit.ts";
 
@@ -130,7 +130,7 @@ export class Http2Peer {
   }
 }
 
-/** Adds the dynamic table of HPACK (RFC 7541) to the reader of core/codec, which has none. */
+/** Adds the dynamic table of HPACK (RFC 7541) to the reader of hpack.ts, which has none. */
 class HeaderReader {
   /** The newest first. Entries that the sender has evicted do no harm at the end. */
   readonly #table: Header[] = [];

@@ -12,7 +12,7 @@
  *   reaping: every 30 s, services whose check has been critical for too long ──► takeReaps
  *
  *   plan.ts     the schedule of a definition      driver.ts    doing the machine's I/O
- *   one run:    runs.ts  HTTP, TCP, script        connections.ts  TLS, UDP, gRPC, HTTP/2 (http2.ts)
+ *   one run:    runs.ts  HTTP, TCP, script        connections.ts  TLS, UDP, gRPC, HTTP/2
  *               os-service.ts  docker.ts          alias.ts
  *   persisted-status.ts   what outlasts the agent, where the runtime has alarms
  *
