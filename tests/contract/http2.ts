@@ -203,12 +203,14 @@ function fatalFrames(subject: Http2Subject): void {
     frame(frameType.ping, 1, 0, new Uint8Array(8)),
     frame(frameType.reset, 0, 1, cancelCode),
   ];
-  const sequences = frames.flatMap((first) => frames.map((second) => concat([settings, first, second, ...frames])));
+  const sequences = frames.flatMap((first) => frames.flatMap((second) => frames.map((third) => concat([settings, first, second, third]))));
 
   claim(subject, "an HTTP/2 server survives frames that follow GOAWAY or an unsolicited ping acknowledgement", async () => {
     for (const sequence of sequences) {
       const { near, listener, session } = await serve(subject, { answer: noContent });
-      near.write(concat([preface, sequence]));
+      near.write(preface);
+      await near.read();
+      near.write(sequence);
       await near.closeWrite();
       await session.closed;
       near.abort(new Error("the test is done"));
