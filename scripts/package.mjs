@@ -1,14 +1,13 @@
 // Creates the npm package from dist/, which has everything that the program needs, and from the
 // types of its exports. Prints the path of the package.
 // usage: package.mjs FOLDER
-import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { documentFiles } from "./documents.mjs";
 import { licences } from "./licences.mjs";
+import { root, run } from "./setup/process.mjs";
 
-process.chdir(join(dirname(fileURLToPath(import.meta.url)), ".."));
+process.chdir(root);
 const out = `.build/package-${process.pid}`;
 const { name, version, description, keywords, license, type, engines, exports, optionalDependencies } = JSON.parse(
   readFileSync("package.json", "utf8"),
@@ -16,13 +15,6 @@ const { name, version, description, keywords, license, type, engines, exports, o
 
 /** Starts the program on all runtimes: `npx`, `bunx --bun` and `deno run -A npm:proconsul`. */
 const launcher = "dist/consul.cjs";
-
-function run(command, ...args) {
-  const { status, stdout, stderr } = spawnSync(command, args, { encoding: "utf8" });
-  if (status === 0) return stdout;
-  process.stderr.write(`${stdout}${stderr}`);
-  process.exit(1);
-}
 
 /**
  * Copies a declaration file and all files that it imports. The copies import files as .js, because
@@ -55,7 +47,7 @@ try {
   const sources = Object.values(exports).map(({ types }) => types.replace(/^\.\//, ""));
   const files = sources.map((source) => `../../${source}`);
   writeFileSync(join(out, "types.json"), JSON.stringify({ extends: "../../tsconfig.json", compilerOptions, include: [], files }));
-  run(process.execPath, "node_modules/@typescript/native-preview/bin/tsgo", "-p", join(out, "types.json"));
+  run(process.execPath, ["node_modules/@typescript/native-preview/bin/tsgo", "-p", join(out, "types.json")]);
   for (const source of sources) copyTypes(source.replace(/\.ts$/, ".d.ts"));
   cpSync("dist", join(out, "dist"), { recursive: true, filter: (file) => !file.includes("/.") });
   const documents = documentFiles();
@@ -73,7 +65,7 @@ try {
     files: ["dist", "types", "LICENSES-OF-LIBRARIES.md", ...new Set(documents.map((file) => file.split("/")[0]))],
   };
   writeFileSync(join(out, "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);
-  run("npm", "pack", "--silent", `./${out}`, "--pack-destination", process.argv[2]);
+  run("npm", ["pack", "--silent", `./${out}`, "--pack-destination", process.argv[2]]);
   console.log(join(process.argv[2], `${name}-${version}.tgz`));
 } finally {
   rmSync(out, { recursive: true, force: true });

@@ -5,7 +5,7 @@
  */
 import type { ChildProcess } from "node:child_process";
 import type { Duplex } from "node:stream";
-import type { Clock } from "../../core/ports/clock.ts";
+import { type Clock, pause } from "../../core/ports/clock.ts";
 import type { CommandEnd, GroupCommand, RunningGroup } from "../../core/ports/process-runner.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { builtin } from "./builtin.ts";
@@ -91,7 +91,7 @@ export function startGroup(clock: Clock, { argv, env, stdin, grace }: GroupComma
     // Processes of another user cannot be killed, so they are waited for like the command itself.
     for (let found = signalGroup(child, 0); found !== "empty"; found = signalGroup(child, 0)) {
       if (found === "sent" && clock.monotonic() - killedAt > reapingMax) break;
-      await new Promise<void>((resolve) => clock.after(pollInterval, resolve));
+      await pause(clock, pollInterval);
     }
     isEmpty = true;
     signalGroup(watchdog, "SIGKILL");

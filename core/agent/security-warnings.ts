@@ -1,5 +1,6 @@
 /** The warnings about security that an agent logs once, at its start. */
 import type { AgentConfig, ListenAddress } from "../config/config.ts";
+import { isLoopback } from "../go/ip.ts";
 
 /** Undefined if the agent listens only on loopback, or has both ACLs and TLS. */
 export function exposureWarning(config: AgentConfig): string | undefined {
@@ -27,8 +28,4 @@ export const missingTokenWarning =
 
 function isOpen(address: ListenAddress): boolean {
   return "host" in address && !isLoopback(address.host);
-}
-
-function isLoopback(host: string): boolean {
-  return /^(?:(?:::ffff:)?127\.|::1$)/i.test(host);
 }

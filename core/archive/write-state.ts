@@ -94,8 +94,8 @@ function rowEncoders(): Readonly<Record<string, (row: never) => ConsulRecord>> {
       // An empty definition would be half of the record.
       const definition = isEmpty(check.definition) && { Definition: null };
       return onNode(node, {
-        Check: { ...encodeCheck(check), Node: node, ServiceID: serviceId, ...definition, [additions]: check.since },
-      } as Struct);
+        Check: adding({ ...encodeCheck(check), Node: node, ServiceID: serviceId, ...definition }, check.since),
+      });
     },
     sessions: (session: SessionRecord) => [
       recordType.session,
@@ -103,10 +103,7 @@ function rowEncoders(): Readonly<Record<string, (row: never) => ConsulRecord>> {
     ],
     coordinates: (entry: CoordinateEntry) => [recordType.coordinates, [encodeCoordinateEntry(entry)]],
     autopilot: (settings: AutopilotRecord) => [recordType.autopilot, encodeAutopilot(settings)],
-    preparedQueries: (query: PreparedQueryRecord) => [
-      recordType.preparedQuery,
-      { ...encodeQuery(query), CreateIndex: query.createIndex, ModifyIndex: query.modifyIndex },
-    ],
+    preparedQueries: (query: PreparedQueryRecord) => [recordType.preparedQuery, encodeQuery(query)],
     tombstones: ([key, index]: readonly [string, LogIndex]) => [recordType.tombstone, { Key: key, ModifyIndex: index }],
     kv(row: KvRow) {
       const record = kvRecord(row, authors);

@@ -53,6 +53,7 @@ export async function validateConfig(config: AgentConfig, options: ValidateOptio
     "'restore' needs a server that votes. Give it to the servers of the new cluster",
   );
   refuseUnless(config.restore !== "" || !config.restorePartial, "'restore_partial' needs 'restore', which names the snapshot");
+  checkAutopilot(config);
   checkBootstrap(config, warnings);
   checkLimits(config, options.host);
   const meta = metaFault(config.nodeMeta);
@@ -157,11 +158,14 @@ function checkDns(config: AgentConfig): void {
   refuseUnless(config.dns.serveStaleMaxAge >= 0, "dns_config.serve_stale_max_age cannot be negative. 0 turns stale answers off");
 }
 
-function checkBootstrap(config: AgentConfig, warnings: string[]): void {
-  const expect = config.bootstrapExpect;
+function checkAutopilot(config: AgentConfig): void {
   // The first leader stores this value, and a snapshot with a negative one could not be restored.
   const lag = config.autopilot.maxTrailingLogs;
   refuseUnless(lag >= 0, `autopilot.max_trailing_logs cannot be ${lag}. Must be greater than or equal to zero`);
+}
+
+function checkBootstrap(config: AgentConfig, warnings: string[]): void {
+  const expect = config.bootstrapExpect;
   refuseUnless(!config.bootstrap || config.server, "'bootstrap = true' requires 'server = true'");
   refuseUnless(expect >= 0, `bootstrap_expect cannot be ${expect}. Must be greater than or equal to zero`);
   refuseUnless(expect <= 0 || config.server, "'bootstrap_expect > 0' requires 'server = true'");

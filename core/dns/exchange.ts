@@ -43,9 +43,9 @@ export async function askServer(ports: DnsPorts, request: DnsRequest): Promise<B
   const query = copyOf(request.query);
   query.set(ports.crypto.randomBytes(2));
   const checked = { ...request, query, isReply: (reply: Bytes) => repliesTo(reply, query, request.questionEnd) };
-  if (request.transport === "tcp") return overTcp(ports, checked);
+  if (request.transport === "tcp") return exchangeOverTcp(ports, checked);
   const reply = await overUdp(ports, checked);
-  return request.transport === "either" && isCutShort(reply) ? overTcp(ports, checked) : reply;
+  return request.transport === "either" && isCutShort(reply) ? exchangeOverTcp(ports, checked) : reply;
 }
 
 async function overUdp({ clock, datagrams }: DnsPorts, request: Checked): Promise<Bytes> {
@@ -71,7 +71,11 @@ async function overUdp({ clock, datagrams }: DnsPorts, request: Checked): Promis
   return reply;
 }
 
-async function overTcp({ clock, streams }: DnsPorts, request: Checked): Promise<Bytes> {
+/** Sends `query` as it is, on a new connection. Rejects unless `isReply` accepts the response. */
+export async function exchangeOverTcp(
+  { clock, streams }: Pick<DnsPorts, "clock" | "streams">,
+  request: Omit<Checked, "questionEnd" | "transport">,
+): Promise<Bytes> {
   const { to, query, isReply, timeout, cancel } = request;
   const stream = await streams.connect(to, { timeout, ...(cancel === undefined ? {} : { cancel }) });
   const onCancel = (): void => stream.abort(cancelled(cancel));

@@ -10,7 +10,7 @@
  */
 import { type Bytes, equalBytes } from "../types/bytes.ts";
 import { type HttpUrl, parseHttpUrl } from "./http-url.ts";
-import { networkContains, parseNetwork, parseUnmappedIp } from "./ip.ts";
+import { isLoopback, networkContains, parseNetwork, parseUnmappedIp } from "./ip.ts";
 
 export interface HttpProxy {
   readonly kind: "http" | "https" | "socks5";
@@ -38,7 +38,7 @@ export function proxiesOf(env: Environment): ProxyChoice {
     const proxy = secure ? https : http;
     const name = host.toLowerCase();
     const ip = parseUnmappedIp(host);
-    if (proxy === undefined || name === "localhost" || (ip !== undefined && isLoopback(ip))) return undefined;
+    if (proxy === undefined || name === "localhost" || isLoopback(name)) return undefined;
     return exceptions.some((matches) => matches(name, port, ip)) ? undefined : proxy;
   };
 }
@@ -74,8 +74,4 @@ function parseException(given: string): Exception {
   const below = host.replace(/^\*?\.?/, ".");
   const itself = below.length === host.length + 1 ? host : undefined;
   return (name, at) => (name.endsWith(below) || name === itself) && (port === undefined || port === at);
-}
-
-function isLoopback(ip: Bytes): boolean {
-  return ip.length === 4 ? ip[0] === 127 : ip.every((byte, at) => byte === (at === 15 ? 1 : 0));
 }

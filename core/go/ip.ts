@@ -20,6 +20,12 @@ export function parseUnmappedIp(text: string): Bytes | undefined {
   return address !== undefined && isMapped(address) ? address.subarray(12) : address;
 }
 
+/** True for an address in 127.0.0.0/8, and for ::1. False for any name, also "localhost". */
+export function isLoopback(host: string): boolean {
+  const ip = parseUnmappedIp(host.replace(/%.*$/, ""));
+  return ip !== undefined && (ip.length === 4 ? ip[0] === 127 : formatIpv6(ip) === "::1");
+}
+
 /**
  * The address that a socket takes `host` for without asking a resolver. Differs from
  * {@link parseIp} where sockets do: a zone is allowed (and left out here), and leading zeros are

@@ -62,15 +62,15 @@ export function runNext(fire: () => void): void {
 }
 
 /** Resolves after `delay`, or as soon as `cancel` is aborted. */
-export function pause(clock: Pick<Clock, "after">, delay: Millis, cancel: Cancel): Promise<void> {
+export function pause(clock: Pick<Clock, "after">, delay: Millis, cancel?: Cancel): Promise<void> {
   return new Promise((resolve) => {
     const end = (): void => {
       timer.cancel();
-      cancel.removeEventListener("abort", end);
+      cancel?.removeEventListener("abort", end);
       resolve();
     };
     const timer = clock.after(delay, end);
-    cancel.addEventListener("abort", end);
-    if (cancel.aborted) end();
+    cancel?.addEventListener("abort", end);
+    if (cancel?.aborted) end();
   });
 }

@@ -2,14 +2,12 @@
 import type { Clock, Logger, Metrics } from "../ports/mod.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
 import type { StringMap } from "../types/json.ts";
+import { autoEncryptExpiryNotice, expiryNotice } from "../types/thresholds.ts";
 import { localTime, utc } from "../types/time-zone.ts";
 import type { Certificate, Loaded } from "./files.ts";
 
 const hour: Millis = 3_600_000;
 const day: Millis = 24 * hour;
-const notice: Millis = 30 * day;
-/** A certificate of auto_encrypt lives three days, and is renewed before it has this long left. */
-const adoptedNotice: Millis = 6 * hour;
 
 interface Lifetime {
   readonly name: "cert" | "https_cert" | "ca" | "https_ca";
@@ -37,12 +35,17 @@ export class Expiry {
   /** Follows these certificates from now on. Of several CAs, the first to expire counts. */
   follow({ config, rpc, https }: Loaded, adopted: Certificate | undefined): void {
     const all: Lifetime[] = [];
-    const add = (name: Lifetime["name"], source: string, of: readonly (Certificate | undefined)[], before = notice): void => {
+    const add = (
+      name: Lifetime["name"],
+      source: string,
+      of: readonly (Certificate | undefined)[],
+      before = expiryNotice,
+    ): void => {
       const expiresAt = Math.min(...of.map((certificate) => certificate?.expiresAt ?? Infinity));
       if (expiresAt < Infinity && !all.some((known) => known.source === source))
         all.push({ name, source, expiresAt, notice: before });
     };
-    if (rpc.identity === undefined) add("cert", "auto_encrypt", [adopted], adoptedNotice);
+    if (rpc.identity === undefined) add("cert", "auto_encrypt", [adopted], autoEncryptExpiryNotice);
     else add("cert", config.rpc.certFile, [rpc.identity]);
     add("https_cert", config.https.certFile, [https.identity]);
     add("ca", config.rpc.caFile || config.rpc.caPath, rpc.authorities);

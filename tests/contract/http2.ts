@@ -203,7 +203,9 @@ function fatalFrames(subject: Http2Subject): void {
     frame(frameType.ping, 1, 0, new Uint8Array(8)),
     frame(frameType.reset, 0, 1, cancelCode),
   ];
-  const sequences = frames.flatMap((first) => frames.flatMap((second) => frames.map((third) => concat([settings, first, second, third]))));
+  const sequences = frames.flatMap((first) =>
+    frames.flatMap((second) => frames.map((third) => concat([settings, first, second, third]))),
+  );
 
   claim(subject, "an HTTP/2 server survives frames that follow GOAWAY or an unsolicited ping acknowledgement", async () => {
     for (const sequence of sequences) {

@@ -87,7 +87,7 @@ describe("plugins of one's own", () => {
     const { stdout } = await sh("consul plugin new join my-seeds");
     assert.equal((await sh(/Try it: +(.*)/.exec(stdout)![1]!)).stdout, "10.0.0.1\n");
     const test = { node: "--test", bun: "test", deno: "test --no-prompt -RWE" }[runtime];
-    const tested = await sh(`env -u NODE_TEST_CONTEXT NO_COLOR=1 "${binary}" ${test} ./my-seeds.test.mjs 2>&1`);
+    const tested = await sh(`NO_COLOR=1 "${binary}" ${test} ./my-seeds.test.mjs 2>&1`);
     assert.match(tested.stdout, /pass 2|2 pass/);
     assert.match((await sh("consul plugin new join my-seeds")).stderr, /my-seeds.mjs exists/);
     assert.match((await sh("consul plugin new join ../up")).stderr, /A name begins with a letter/);

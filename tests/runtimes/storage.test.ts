@@ -145,7 +145,7 @@ describe("a log on disk", () => {
       const used = whole.findLastIndex((byte) => byte !== 0) + 1;
       for (let at = 0; at < used; at++) {
         if (at === 64) at = 512; // these bytes are empty, and are not read
-        const damaged = whole.slice();
+        const damaged = Buffer.from(whole);
         damaged[at] = (damaged[at] as number) ^ (1 << (at % 8));
         await writeFile(path, damaged);
         try {
@@ -285,7 +285,7 @@ describe("a snapshot on disk", () => {
       const path = join(directory, "raft", "snapshots", newest.id);
       const whole = await readFile(path);
       for (let at = 0; at < whole.length; at++) {
-        const damaged = whole.slice();
+        const damaged = Buffer.from(whole);
         damaged[at] = (damaged[at] as number) ^ 16;
         for (const content of [damaged, whole.subarray(0, at)]) {
           await writeFile(path, content);

@@ -16,6 +16,7 @@
  */
 import type { Member } from "../../api/cluster.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
+import { serfHealth } from "../../catalog/model/check-ids.ts";
 import type { CheckFields, CheckStatus, NodeRecord, ServiceFields } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Logger, Metrics, Sample, Timer } from "../../ports/mod.ts";
@@ -37,8 +38,6 @@ const postponedInterval: Millis = 1000;
 const postponedMax = 256;
 /** Not logged, because gossip tells of every new server before it is connected. */
 const unconfirmedServer = "no connection confirms that it is a server";
-/** The ID of the check that the leader keeps for each member. */
-const serfHealthId = "serfHealth";
 
 export interface ReconciliationOptions {
   readonly clock: Clock;
@@ -67,7 +66,7 @@ export class Reconciliation {
   /** For each running pass, the members that changed since it began. */
   readonly #overtaken = new Set<Set<string>>();
   /**
-   * Nodes with {@link serfHealthId} that gossip did not know at the last pass. It may not have met
+   * Nodes with {@link serfHealth} that gossip did not know at the last pass. It may not have met
    * everyone yet.
    */
   #unknown: ReadonlySet<string> = new Set();
@@ -172,8 +171,8 @@ export class Reconciliation {
     const known = new Set(members.map(({ name }) => foldedName(name)));
     const unknownBefore = this.#unknown;
     const unknown: string[] = [];
-    for (const check of this.#options.catalog.checksWithId(serfHealthId)) {
-      if (check?.checkId === serfHealthId && !known.has(foldedName(check.node))) unknown.push(check.node);
+    for (const check of this.#options.catalog.checksWithId(serfHealth)) {
+      if (check?.checkId === serfHealth && !known.has(foldedName(check.node))) unknown.push(check.node);
       if (turns.over) await turns.next();
       if (!this.#leading) return;
     }
@@ -265,15 +264,16 @@ export class Reconciliation {
     const isServer = identities.isServer(member);
     const staysInPlace = node?.node === member.name && isSameHost(node.address, member.address);
     if (config.acl.isEnabled && !isServer && services.length > 0 && !staysInPlace) {
-      if (isTaken) await this.#register(member, undefined, serfHealth("critical"));
+      if (isTaken) await this.#register(member, undefined, serfHealthCheck("critical"));
       return "its node has services at another address, or under another case of its name. The agent moves them with its agent token";
     }
     const service = isServer ? consulService(member) : undefined;
     const isSame = node?.node === member.name && node.id === idOf(member) && node.address === member.address;
     if (!isSame || health !== "passing" || (service !== undefined && !services.some((entry) => describes(entry, service)))) {
       logger.log("info", "member joined, marking health alive", { member: member.name });
-      if (isTaken) await this.#register({ ...member, tags: { ...member.tags, id: "" } }, undefined, serfHealth("passing"), node);
-      await this.#register(member, service, serfHealth("passing"), isSame ? undefined : node);
+      if (isTaken)
+        await this.#register({ ...member, tags: { ...member.tags, id: "" } }, undefined, serfHealthCheck("passing"), node);
+      await this.#register(member, service, serfHealthCheck("passing"), isSame ? undefined : node);
     }
     return member.tags["role"] === "consul" && !isServer ? unconfirmedServer : undefined;
   }
@@ -281,7 +281,7 @@ export class Reconciliation {
   async #markFailed(member: Member): Promise<void> {
     if (!this.#isKnown(member.name) || this.#healthOf(member.name) === "critical") return;
     this.#options.logger.log("info", "member failed, marking health critical", { member: member.name });
-    await this.#register(member, undefined, serfHealth("critical"));
+    await this.#register(member, undefined, serfHealthCheck("critical"));
   }
 
   async #deregister(name: string, reason: "left" | "reaped" | "contested"): Promise<void> {
@@ -311,7 +311,7 @@ export class Reconciliation {
 
   #healthOf(node: string): string | undefined {
     const { answer } = this.#options.catalog.evaluate({ kind: "nodeChecks", node });
-    return answer.find((entry) => entry.checkId === serfHealthId)?.status;
+    return answer.find((entry) => entry.checkId === serfHealth)?.status;
   }
 
   /**
@@ -352,9 +352,9 @@ function idOf({ tags }: Member): string {
   return tags["id"] ?? "";
 }
 
-function serfHealth(status: CheckStatus): CheckFields {
+function serfHealthCheck(status: CheckStatus): CheckFields {
   return {
-    checkId: serfHealthId,
+    checkId: serfHealth,
     name: "Serf Health Status",
     status,
     notes: "",

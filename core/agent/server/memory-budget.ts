@@ -16,8 +16,9 @@ import type { Memory, MemorySizes } from "../../ports/memory.ts";
 import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import { memoryShares } from "../../types/thresholds.ts";
 
-const [warningShare, fullShare] = [0.7, 0.85];
+const { warning: warningShare, full: fullShare } = memoryShares;
 /** V8 gives up before its heap is full, when collections free too little. */
 const budgetOfHeap = 0.85;
 /** A restore holds the old state, the new one and the snapshot's bytes at once. */

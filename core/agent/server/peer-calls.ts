@@ -27,11 +27,9 @@ export interface PeerCallsOptions {
 
 export class PeerCalls {
   readonly #options: PeerCallsOptions;
-  readonly #client: RpcClient | undefined;
 
   constructor(options: PeerCallsOptions) {
     this.#options = options;
-    this.#client = options.client;
   }
 
   /**
@@ -54,17 +52,17 @@ export class PeerCalls {
   }
 
   async stop(): Promise<void> {
-    await this.#client?.close();
+    await this.#options.client?.close();
   }
 
   /** Makes a call to one other server. */
   async at<Reply>(to: NodeId, call: Call<Reply>, timeout: Millis, token = ""): Promise<Reply> {
-    const { peers, config } = this.#options;
+    const { peers, config, client } = this.#options;
     const address = peers.addressOf(to);
-    if (this.#client === undefined || address === undefined)
+    if (client === undefined || address === undefined)
       throw new AgentError("connection-refused", { message: `the server ${to} is not known` });
     return call.result(
-      await this.#client.call(address, call.method, argsOf(call, { datacenter: config.datacenter, token }), { timeout }),
+      await client.call(address, call.method, argsOf(call, { datacenter: config.datacenter, token }), { timeout }),
     );
   }
 }

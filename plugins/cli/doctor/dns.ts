@@ -1,11 +1,10 @@
 /** Asks the agent's own DNS port, because only that shows what its token for DNS may read. */
-import { readFrame, writeFrame } from "../../../core/dns/frames.ts";
-import { encodeQuery, recordTypes, word } from "../../../core/dns/packets.ts";
+import { exchangeOverTcp } from "../../../core/dns/exchange.ts";
+import { encodeQuery, headerBytes, recordTypes, word } from "../../../core/dns/packets.ts";
 import { readMessage } from "../../../core/dns/read-message.ts";
-import { formatIp, parseUnmappedIp, splitHostPort } from "../../../core/go/ip.ts";
+import { formatIp, isLoopback, parseUnmappedIp, splitHostPort } from "../../../core/go/ip.ts";
 import { type Address, parseAddress } from "../../../core/ports/net.ts";
-import { withTimeout } from "../../../core/time/with-timeout.ts";
-import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
+import type { Bytes } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { AgentReader } from "./reader.ts";
@@ -31,7 +30,9 @@ export async function lookUpService(agent: AgentReader, name: string): Promise<D
   const domain = (config.DNSDomain ?? "consul").replace(/\.$/, "");
   const query = /^[\w-]+$/.test(name) ? encodeQuery(`${name}.service.${domain}`, recordTypes.SRV) : undefined;
   if (query === undefined) throw new Error("the name of the service is no valid DNS label.");
-  const reply = await exchange(agent, dnsAddress(agent, config.DNSAddrs ?? []), query).catch((error: unknown) => {
+  const to = dnsAddress(agent, config.DNSAddrs ?? []);
+  const isReply = (reply: Bytes): boolean => reply.length >= headerBytes;
+  const reply = await exchangeOverTcp(agent.context, { to, query, timeout, isReply }).catch((error: unknown) => {
     throw new DnsFailure(messageOf(error));
   });
   const flags = word(reply, 2);
@@ -59,7 +60,7 @@ export async function lookUpService(agent: AgentReader, name: string): Promise<D
   };
 }
 
-const isLoopback = (host: string): boolean => /^(?:127\.[\d.]+|::1|localhost|)$/.test(host);
+const isLocal = (host: string): boolean => host === "" || host === "localhost" || isLoopback(host);
 
 /** `listeners` are those of the agent, such as "tcp://127.0.0.1:8600". */
 function dnsAddress({ settings }: AgentReader, listeners: readonly string[]): Address {
@@ -69,19 +70,6 @@ function dnsAddress({ settings }: AgentReader, listeners: readonly string[]): Ad
   const host = settings.socketPath !== undefined ? "" : "host" in split ? split.host : settings.address;
   if (listener.host === "0.0.0.0" || listener.host === "::") return { host: host || "127.0.0.1", port: listener.port };
   // This machine's loopback address would lead to another agent.
-  if (isLoopback(listener.host) && !isLoopback(host))
-    throw new Error("it listens on loopback only. Run this on the agent's machine.");
+  if (isLocal(listener.host) && !isLocal(host)) throw new Error("it listens on loopback only. Run this on the agent's machine.");
   return listener;
-}
-
-async function exchange({ context: { streams, clock } }: AgentReader, to: Address, query: Bytes): Promise<Bytes> {
-  const stream = await streams.connect(to, { timeout });
-  try {
-    const asked = writeFrame(stream, query).then(() => readFrame({ stream, held: emptyBytes }));
-    const reply = await withTimeout(clock, timeout, asked);
-    if (reply === undefined) throw new Error("it closed the connection.");
-    return reply;
-  } finally {
-    stream.abort(new Error("The answer is complete"));
-  }
 }

@@ -6,6 +6,7 @@
  * watches one server lead and step down, and notes its final commit index in the snapshot.
  */
 import type { ArchiveMeta } from "../../../core/archive/format.ts";
+import { pause } from "../../../core/ports/clock.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { Api } from "../api/api.ts";
 import { field, fieldsOf } from "../api/fields.ts";
@@ -43,7 +44,7 @@ export async function awaitStepDown({ clock }: CliContext, api: Api, led: Leader
     if (lastLogTerm > led.term)
       throw new CommandError("There was an election meanwhile. Start any server that you have stopped, and begin again");
     if (!isLeader && isApplied) return { term: led.term, index: commitIndex };
-    await new Promise<void>((resolve) => void clock.after(pollInterval, resolve));
+    await pause(clock, pollInterval);
   }
   throw new CommandError(`The server still leads after ${stepDownTimeout / 60_000} minutes. Begin again, and stop the others`);
 }

@@ -1,4 +1,5 @@
 /** Reads the answer of /v1/agent/metrics, and rates the agent's memory and certificates. */
+import { autoEncryptExpiryNotice, expiryNotice, memoryShares } from "../../../core/types/thresholds.ts";
 
 interface Aggregate {
   readonly Name: string;
@@ -48,9 +49,6 @@ export function commitTime({ Samples }: Metrics): { readonly mean: number; reado
   return sample?.Count ? { mean: sample.Sum / sample.Count, max: sample.Max } : undefined;
 }
 
-/** A server warns from the first share of its limit on, and refuses writes from the second. */
-export const memoryShares = { warning: 0.7, full: 0.85 };
-
 export interface MemoryUse {
   readonly usedBytes: number;
   readonly limitBytes: number;
@@ -77,13 +75,8 @@ export interface Certificate {
   readonly state: "valid" | "expiring" | "expired";
 }
 
-const hour = 3_600_000;
-const expiryNotice = 30 * 24 * hour;
-/** A certificate of auto_encrypt lives three days, and is renewed before it has this long left. */
-const autoEncryptNotice = 6 * hour;
-
 function rateCertificate(name: Certificate["name"], left: number, usesAutoEncrypt = false): Certificate {
-  const notice = name === "cert" && usesAutoEncrypt ? autoEncryptNotice : expiryNotice;
+  const notice = name === "cert" && usesAutoEncrypt ? autoEncryptExpiryNotice : expiryNotice;
   return { name, left, state: left <= 0 ? "expired" : left <= notice ? "expiring" : "valid" };
 }
 

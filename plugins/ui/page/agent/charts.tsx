@@ -1,5 +1,6 @@
 /** An agent keeps only its last interval, so the page collects the history itself. */
-import { commitTime, gaugeOf, memoryShares, memoryUse, type Metrics, requestRates, startOf } from "../../rules/metrics.ts";
+import { memoryShares } from "../../../../core/types/thresholds.ts";
+import { commitTime, gaugeOf, memoryUse, type Metrics, requestRates, startOf } from "../../rules/metrics.ts";
 import { self } from "../base/agent.ts";
 import { hour } from "../base/time.ts";
 import { figure } from "../base/words.ts";
