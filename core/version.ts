@@ -5,4 +5,4 @@ export const consulVersion = "1.21.4";
 export const proconsulVersion = "0.2.0";
 
 /** The format of the data that this release writes (adapters/shared/data-format.ts). */
-export const dataFormat = 4;
+export const dataFormat = 1;

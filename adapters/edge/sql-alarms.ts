@@ -17,30 +17,30 @@ export class SqlAlarms implements Alarms {
     this.#storage = storage;
     this.#sql = storage.sql;
     // Deployed objects have their alarms in a table of this name.
-    this.#sql.exec("CREATE TABLE IF NOT EXISTS agenda (name TEXT PRIMARY KEY, due REAL, item TEXT) WITHOUT ROWID");
-    this.#sql.exec("CREATE INDEX IF NOT EXISTS agenda_by_due ON agenda (due)");
+    this.#sql.exec("CREATE TABLE IF NOT EXISTS alarms (name TEXT PRIMARY KEY, due REAL, item TEXT) WITHOUT ROWID");
+    this.#sql.exec("CREATE INDEX IF NOT EXISTS alarms_by_due ON alarms (due)");
   }
 
   /** Infinity if nothing will be due. */
   get firstDue(): EpochMillis {
-    return this.#sql.exec<{ due: number | null }>("SELECT min(due) AS due FROM agenda").toArray()[0]?.due ?? Infinity;
+    return this.#sql.exec<{ due: number | null }>("SELECT min(due) AS due FROM alarms").toArray()[0]?.due ?? Infinity;
   }
 
   get<Note>(name: string): Alarm<Note> | undefined {
     this.#unclaimed.delete(name);
-    const [row] = this.#sql.exec<{ item: string }>("SELECT item FROM agenda WHERE name = ?", name).toArray();
+    const [row] = this.#sql.exec<{ item: string }>("SELECT item FROM alarms WHERE name = ?", name).toArray();
     return row && JSON.parse(row.item);
   }
 
   set<Note>(name: string, item: Alarm<Note>): void {
     this.#unclaimed.delete(name);
-    const query = "INSERT INTO agenda VALUES (?1, ?2, ?3) ON CONFLICT DO UPDATE SET due = ?2, item = ?3 WHERE item <> ?3";
+    const query = "INSERT INTO alarms VALUES (?1, ?2, ?3) ON CONFLICT DO UPDATE SET due = ?2, item = ?3 WHERE item <> ?3";
     this.#sql.exec(query, name, item.due ?? null, JSON.stringify(item));
     if ((item.due ?? Infinity) < this.#alarm) this.setAlarm();
   }
 
   delete(name: string): void {
-    this.#sql.exec("DELETE FROM agenda WHERE name = ?", name);
+    this.#sql.exec("DELETE FROM alarms WHERE name = ?", name);
   }
 
   /** Sets the alarm for the first item. */
@@ -52,7 +52,7 @@ export class SqlAlarms implements Alarms {
 
   /** Runs `start`. If it succeeds, drops the items that it has neither read nor written. */
   async droppingUnclaimed<Started>(start: () => Promise<Started>): Promise<Started> {
-    const rows = this.#sql.exec<{ name: string }>("SELECT name FROM agenda").toArray();
+    const rows = this.#sql.exec<{ name: string }>("SELECT name FROM alarms").toArray();
     this.#unclaimed = new Set(rows.map(({ name }) => name));
     const started = await start();
     for (const name of this.#unclaimed) this.delete(name);

@@ -19,6 +19,7 @@ import { isDiskFailure } from "../shared/directory.ts";
 import { memoryStorage } from "../shared/memory.ts";
 import { WalRaftStore } from "../shared/raft-store.ts";
 import { SnapshotFiles } from "../shared/snapshot-files.ts";
+import { segmentPattern } from "../shared/wal-log.ts";
 import { NodeDirectory } from "./directory.ts";
 import { type DirectoryLock, lockDirectory } from "./directory-lock.ts";
 import {
@@ -30,6 +31,7 @@ import {
   storageFailed,
 } from "./file-system.ts";
 import { NodeFileStore } from "./files.ts";
+import { errnoOf } from "./go-errors.ts";
 import { Shortages } from "./shortage.ts";
 
 export const lockName = "proconsul.lock";
@@ -62,7 +64,7 @@ export async function openStorage(options: OpenStorageOptions): Promise<Storage>
     } catch (error) {
       if (!isDiskFailure(error)) throw error;
       const files = new NodeFileStore(root, [], unguarded);
-      await claimDataFormat({ get: (name) => files.get(name), put: async () => {} }, root);
+      await claimDataFormat({ get: (name) => files.get(name), put: async () => {} }, root, () => hasLog(root, unguarded));
       logger.log("warn", "the data directory can only be read for now", { error: messageOf(error) });
       fileSystem = guardedFileSystem(unguarded, () => lock.take());
     }
@@ -147,6 +149,17 @@ class DirectoryClaim {
       Promise.reject(error instanceof AgentError && error.cause === directoryInUse ? error : (unmade ?? error)),
     );
     if (unmade !== undefined) throw unmade;
-    await claimDataFormat(new NodeFileStore(root, [], fileSystem), root);
+    await claimDataFormat(new NodeFileStore(root, [], fileSystem), root, () => hasLog(root, fileSystem));
+  }
+}
+
+/** Consul may have a folder raft/wal, too, but its segments have other names. */
+async function hasLog(root: string, fileSystem: FileSystem): Promise<boolean> {
+  const path = join(root, "raft", "wal");
+  try {
+    return (await fileSystem.readdir(path)).some((name) => segmentPattern.test(name));
+  } catch (error) {
+    if (errnoOf(error) === "ENOENT" || errnoOf(error) === "ENOTDIR") return false;
+    throw storageFailed(`read ${path}`, error);
   }
 }

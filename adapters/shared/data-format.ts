@@ -3,36 +3,46 @@
  * and refuses a later one before it reads or changes any data. The databases of browsers and
  * Durable Objects have the same version, because they hold the same log and snapshots.
  *
- *   0   has no version file: directories from before format 1, and those of Consul's client agents
- *   1   adds the version file
- *   2   adds prepared queries, config entries, intentions, and a CA with several roots
- *   3   keeps old values of keys only below the prefixes for which the history is switched on
- *   4   adds the kinds and fields of config entries of Consul 1.21, and intentions without an ID
- *       as well as localities and socket paths; an agent's registrations are in Consul's own JSON
- *
  * Raise the format when the previous release would misread anything that this one writes, such as
- * a new command in the log. tests/program/data-format.test.ts then asks for a sample of it.
+ * a new command in the log. tests/program/data-format.test.ts then asks for a sample of it,
+ * and core/agent/server/raft/version-check.ts holds the command back until all servers know it.
  */
 import type { FileStore } from "../../core/ports/storage.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { dataFormat, proconsulVersion } from "../../core/version.ts";
 
-/** Its first line is "format 1 by Proconsul 0.1.0". Every release must keep that shape. */
+/** Its first line is "data format 1 by Proconsul 1.0.0". Every release must keep that shape. */
 export const dataFormatFile = "proconsul.version";
+
+const restoreAdvice =
+  'run "consul snapshot save" with that build, start all agents with empty directories, and run "consul snapshot restore"';
 
 /**
  * Marks the directory at `path` with this release's format. Writes nothing if it has that already.
- * Rejects with `storage-failed` if it has a later one, or if the version file is corrupt.
+ * Rejects with `storage-failed` if it has a later one or that of an unreleased build, or if the
+ * version file is corrupt. `hasLog` tells whether the directory holds a Raft log of Proconsul.
  */
-export async function claimDataFormat(files: Pick<FileStore, "get" | "put">, path: string): Promise<void> {
+export async function claimDataFormat(
+  files: Pick<FileStore, "get" | "put">,
+  path: string,
+  hasLog: () => Promise<boolean>,
+): Promise<void> {
   const refusal = (reason: string) =>
     new AgentError("storage-failed", { message: `Cannot use the data directory ${path}: ${reason}` });
   const content = await files.get(dataFormatFile);
+  // New directories and those of Consul have no version file, but no log of ours either.
+  if (content === undefined && (await hasLog()))
+    throw refusal(
+      `it has a log, but no file ${dataFormatFile}. Put that file back. If an unreleased build wrote the log, ${restoreAdvice}`,
+    );
   if (content !== undefined) {
-    const [, format, release] = /^format (\d{1,9}) by Proconsul ([\w.+-]{1,64})\n/.exec(text(content)) ?? [];
+    // Unreleased builds numbered their formats from 1, too, but began the line differently.
+    if (/^format \d/.test(text(content)))
+      throw refusal(`an unreleased build of Proconsul wrote it. To keep its data, ${restoreAdvice}`);
+    const [, format, release] = /^data format (\d{1,9}) by Proconsul ([\w.+-]{1,64})\n/.exec(text(content)) ?? [];
     if (format === undefined)
-      throw refusal(`its file ${dataFormatFile} is corrupt. Remove that file, and start the release that ran here last`);
+      throw refusal(`its file ${dataFormatFile} is corrupt. Copy it from another agent of the release that ran here last`);
     if (Number(format) === dataFormat) return;
     if (Number(format) > dataFormat)
       throw refusal(
@@ -40,5 +50,5 @@ export async function claimDataFormat(files: Pick<FileStore, "get" | "put">, pat
           `Install ${release} or later, or let this agent rejoin its cluster with an empty directory`,
       );
   }
-  await files.put(dataFormatFile, utf8(`format ${dataFormat} by Proconsul ${proconsulVersion}\n`));
+  await files.put(dataFormatFile, utf8(`data format ${dataFormat} by Proconsul ${proconsulVersion}\n`));
 }

@@ -85,7 +85,7 @@ export interface WalOpened {
   readonly torn: { readonly name: string; readonly offset: number } | undefined;
 }
 
-const segmentPattern = /^[0-9a-f]{16}\.wal$/;
+export const segmentPattern = /^[0-9a-f]{16}\.wal$/;
 const restore = "Restore the data directory from a backup, or remove it and let this server rejoin its cluster";
 
 export class WalLog {

@@ -17,7 +17,7 @@ import type { Cells } from "./cells.ts";
 export async function openCellStorage(given: Cells, dataDir: string): Promise<Storage> {
   const cells = withAgentErrors(given);
   try {
-    await claimDataFormat(new CellFiles(cells, "format/"), dataDir);
+    await claimDataFormat(new CellFiles(cells, "format/"), dataDir, async () => (await cells.get("vote")) !== undefined);
     const raft = new CellLog(cells);
     const files = new CellFiles(cells, "file/");
     return {

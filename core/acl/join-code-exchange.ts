@@ -50,7 +50,7 @@ export interface Grant {
   };
 }
 
-/** The credentials that a new agent lacks. Agents of earlier releases ask for none. */
+/** The credentials that a new agent lacks. */
 interface Wants {
   readonly wantsToken: boolean;
   readonly wantsCertificate: boolean;

@@ -30,7 +30,7 @@ import {
 import { exactText, pointer, structList, structs } from "../endpoints/wire/values.ts";
 import { goQuote } from "../go/text.ts";
 import type { Crypto } from "../ports/crypto.ts";
-import { type Bytes, concat, emptyBytes, strictText, text, utf8 } from "../types/bytes.ts";
+import { type Bytes, emptyBytes, strictText, text } from "../types/bytes.ts";
 import { AgentError, rejected } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { ConsulCa } from "./consul-ca.ts";
@@ -94,14 +94,6 @@ export interface StateSummary {
   readonly dropped: ReadonlyMap<string, number>;
   /** How many services have a virtual IP. Consul gives one to every service in the mesh. */
   readonly virtualIps: number;
-}
-
-/** The first bytes of the state: a msgpack map with the single key LastIndex. */
-const stateStart: Bytes = concat([Uint8Array.of(0x81, 0xa9), utf8("LastIndex")]);
-
-/** Whether a state begins like Consul's. Needs only the first dozen bytes. */
-export function looksLikeConsulState(start: Bytes): boolean {
-  return stateStart.every((byte, at) => start[at] === byte);
 }
 
 /**
@@ -291,7 +283,10 @@ class RecordReader {
   /** Reads the header, and returns its index. */
   async head(): Promise<LogIndex> {
     try {
-      return new Fields((await this.#reader.value(recordBytesMax, recordLimits)) ?? null).unsigned("LastIndex");
+      const header = new Fields((await this.#reader.value(recordBytesMax, recordLimits)) ?? null);
+      // Otherwise an empty state would be restored as a cluster without any data.
+      if (![...header.names()].includes("LastIndex")) throw new Malformed("it has no LastIndex");
+      return header.unsigned("LastIndex");
     } catch (error) {
       throw explained("its header", error);
     }

@@ -1,21 +1,18 @@
 /** Reads the state inside an archive and verifies it, for a restore and for the command line. */
-import { snapshotFormat, SnapshotReader } from "../catalog/snapshot/snapshot.ts";
+import { SnapshotReader } from "../catalog/snapshot/snapshot.ts";
 import { Tables } from "../catalog/tables/tables.ts";
 import { Watches } from "../catalog/tables/watch.ts";
 import { inPieces } from "../codec/byte-transform.ts";
 import type { ByteSource } from "../codec/value-stream.ts";
 import type { Compression } from "../ports/compression.ts";
 import type { Clock, Crypto } from "../ports/mod.ts";
-import { type Bytes, concat, text } from "../types/bytes.ts";
+import { type Bytes, concat } from "../types/bytes.ts";
 import { rejected } from "../types/errors.ts";
 import { laterEntryOf } from "./consul-entries.ts";
 import type { Row } from "./consul-records.ts";
 import { type ArchiveMeta, decompressed, readArchive, stateBytesMax, writeArchive } from "./format.ts";
 import { Pipe } from "./pipe.ts";
-import { looksLikeConsulState, type StateSummary, scanState, translateState } from "./read-state.ts";
-
-/** The name of the format is within this many bytes from the start of a catalog snapshot. */
-const formatWithinBytes = 64;
+import { type StateSummary, scanState, translateState } from "./read-state.ts";
 
 /** Returns the uncompressed archive from its start, each time that it is called. */
 export type ArchiveSource = () => AsyncIterable<Bytes>;
@@ -28,7 +25,7 @@ export function archiveIn(file: Bytes, compression: Compression): ArchiveSource 
 /** An archive whose checksums are right. */
 export interface VerifiedArchive {
   readonly meta: ArchiveMeta;
-  /** Undefined for a snapshot of the catalog itself, as earlier releases of Proconsul saved it. */
+  /** Undefined if the state cannot be restored. */
   readonly summary: StateSummary | undefined;
   /** Why the state cannot be restored. The archive may still be a good backup of Consul. */
   readonly refusal?: unknown;
@@ -39,7 +36,7 @@ export async function verifyArchive(crypto: Crypto, archive: ArchiveSource): Pro
   const { meta, result } = await readState(crypto, archive(), async (source) => {
     // An error of the whole archive takes precedence over an error in its state. So the archive is
     // always read to its end.
-    const found = await surveyAny(source).then(
+    const found = await scanState(source).then(
       (summary) => ({ summary }),
       (refusal: unknown) => ({ summary: undefined, refusal }),
     );
@@ -53,8 +50,8 @@ export async function verifyArchive(crypto: Crypto, archive: ArchiveSource): Pro
  * Throws `rejected` unless the whole state can be restored, or with `partial` a safe part of it.
  */
 export function requireRestorable({ summary, refusal }: VerifiedArchive, partial: boolean, partialFlag: string): void {
-  if (refusal !== undefined) throw refusal;
-  if (partial || summary === undefined || summary.dropped.size === 0) return;
+  if (summary === undefined) throw refusal;
+  if (partial || summary.dropped.size === 0) return;
   throw rejected(
     `Cannot restore the snapshot: it holds what Proconsul does not keep: ${listDropped(summary)}. Remove them in Consul and save again, or leave them behind (${partialFlag})`,
   );
@@ -68,11 +65,11 @@ export function listDropped({ dropped }: StateSummary): string {
 export async function readRows<Result>(
   crypto: Crypto,
   archive: ArchiveSource,
-  { summary, onRow }: Pick<VerifiedArchive, "summary"> & { readonly onRow?: ((row: Row) => void) | undefined },
+  { summary, refusal, onRow }: VerifiedArchive & { readonly onRow?: ((row: Row) => void) | undefined },
   consume: (frames: AsyncIterable<Bytes>) => Promise<Result>,
 ): Promise<Result> {
-  const frames = (source: ByteSource) => (summary === undefined ? allOf(source) : translateState(source, summary, crypto, onRow));
-  return (await readState(crypto, archive(), (source) => consume(frames(source)))).result;
+  if (summary === undefined) throw refusal;
+  return (await readState(crypto, archive(), (source) => consume(translateState(source, summary, crypto, onRow)))).result;
 }
 
 /**
@@ -82,16 +79,15 @@ export async function readRows<Result>(
 export async function checkRows(
   crypto: Crypto,
   archive: ArchiveSource,
-  { summary, refusal }: VerifiedArchive,
+  verified: VerifiedArchive,
   visit?: (row: Row) => void,
 ): Promise<readonly string[]> {
-  if (refusal !== undefined) throw refusal;
   const entries: Row[] = [];
   const onRow = (row: Row): void => {
     visit?.(row);
     if (row[0] === "configEntries" || row[0] === "intentions") entries.push(row);
   };
-  await readRows(crypto, archive, { summary, onRow }, async (frames) => {
+  await readRows(crypto, archive, { ...verified, onRow }, async (frames) => {
     const reader = new SnapshotReader(new Tables(new Watches()), "check-only");
     for await (const frame of frames) reader.push(frame);
     reader.finish();
@@ -115,38 +111,6 @@ export async function withMeta(
     return concat(pieces);
   });
   return result;
-}
-
-async function surveyAny(source: ByteSource): Promise<StateSummary | undefined> {
-  const start = await startOf(source);
-  if (looksLikeConsulState(start)) return scanState(followed(start, source));
-  if (text(start.subarray(0, formatWithinBytes)).includes(snapshotFormat)) return undefined;
-  throw rejected(
-    "Cannot restore the snapshot: its state is neither Proconsul's nor Consul's. Use a file of `consul snapshot save`",
-  );
-}
-
-async function startOf(source: ByteSource): Promise<Bytes> {
-  const parts: Bytes[] = [];
-  let length = 0;
-  for (let piece = await source.read(); piece !== undefined; piece = await source.read()) {
-    parts.push(piece);
-    length += piece.length;
-    if (length >= formatWithinBytes) break;
-  }
-  return concat(parts);
-}
-
-/** Returns `start`, then everything that `source` returns. */
-function followed(start: Bytes, source: ByteSource): ByteSource {
-  let first: Bytes | undefined = start;
-  return {
-    read() {
-      const next = first;
-      first = undefined;
-      return next === undefined ? source.read() : Promise.resolve(next);
-    },
-  };
 }
 
 /**

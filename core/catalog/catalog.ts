@@ -118,7 +118,7 @@ export class Catalog {
 
   /** True until the first leader of the cluster has begun its work, or a snapshot is restored. */
   get isNew(): boolean {
-    // Data of format 1 has no record of its leaders, but always the settings of autopilot.
+    // A restored snapshot has no record of its leaders, but it has the settings of autopilot.
     return this.#tables.changes.leader === undefined && this.autopilot === undefined;
   }
 
@@ -234,9 +234,9 @@ export class Catalog {
    */
   splitCommand(command: Command): readonly Command[] {
     const parts = splitCommand(this.#tables, command);
-    if (command.premises === undefined || parts.length === 0) return parts;
+    if (command.preconditions === undefined || parts.length === 0) return parts;
     const rows = new RecordingRows(this.rows);
-    return preconditionsHold(command, rows) ? parts.map((part) => ({ ...part, premises: rows.preconditions })) : [];
+    return preconditionsHold(command, rows) ? parts.map((part) => ({ ...part, preconditions: rows.preconditions })) : [];
   }
 
   /**

@@ -8,14 +8,7 @@ import type { LogIndex } from "../types/ids.ts";
 import type { Command, CommandResult } from "./model/commands.ts";
 import { deleteConfigEntry, putConfigEntry } from "./apply/config-entries.ts";
 import { createCa, replaceCa } from "./apply/connect-ca.ts";
-import {
-  deleteIntention,
-  entryWith,
-  findIntention,
-  intentionBetween,
-  putIntention,
-  replaceIntentions,
-} from "./apply/intentions.ts";
+import { deleteIntention, entryWith, findIntention, intentionBetween, putIntention } from "./apply/intentions.ts";
 import { deletePreparedQuery, putPreparedQuery } from "./apply/prepared-queries.ts";
 import type { ConnectCommand } from "./model/connect-records.ts";
 import type { Tables } from "./tables/tables.ts";
@@ -46,8 +39,6 @@ function apply(tables: Tables, index: LogIndex, command: ConnectCommand): Comman
       return { kind: "took", effect: deleteIntention(tables, index, findIntention(tables, command.id)) };
     case "intentionDeleteBetween":
       return { kind: "took", effect: deleteIntention(tables, index, intentionBetween(tables, command)) };
-    case "intentionsReplace":
-      return { kind: "took", effect: replaceIntentions(tables, index, command) };
     case "caCreate":
       return { kind: "took", effect: createCa(tables, index, command) };
     case "caReplace":
@@ -63,7 +54,6 @@ const globalKinds: ReadonlySet<Command["kind"]> = new Set([
   "intentionPut",
   "intentionDelete",
   "intentionDeleteBetween",
-  "intentionsReplace",
 ]);
 
 /** True if the primary datacenter carries the command out, and the others copy its effect. */

@@ -107,9 +107,8 @@ export function connectionAction({ action, jwt }: Intention): Intention["action"
   return jwt?.Providers ? "deny" : action;
 }
 
-/** Up to data format 3, intentions with an ID could have permissions whatever the protocol. */
-export function needsHttp({ id, permissions }: Intention): boolean {
-  return id === "" && permissions.length > 0;
+export function needsHttp({ permissions }: Intention): boolean {
+  return permissions.length > 0;
 }
 
 export function providersOf({ jwt, permissions }: Intention): readonly string[] {

@@ -9,13 +9,13 @@
 import { encode, tryDecode } from "../codec/cbor.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import type { Bytes } from "../types/bytes.ts";
-import { AgentError, type ErrorCode, leadershipLost, rejected } from "../types/errors.ts";
+import { AgentError, type ErrorCode, rejected } from "../types/errors.ts";
 import { checkedInteger, type LogIndex, type NodeId } from "../types/ids.ts";
 import { encodeFrame, type FrameReader, frameType } from "./frames.ts";
 
 /** The first byte on the server port. core/rpc/first-byte.ts calls it `ownRaft`. */
 const protocolByte = 16;
-export const protocolVersion = 1;
+export const protocolVersion = 2;
 export const helloBytesMax = 4096;
 /** How many bytes may wait to be sent to one server. */
 export const sendBytesMax = 48 * 1024 * 1024;
@@ -30,10 +30,9 @@ export interface Hello {
   readonly to: NodeId;
   /** Names the process. A server that restarts keeps its ID and gets another `life`. */
   readonly life: string;
-  /** The data format of the sender's release. Releases of format 1 leave it out. */
-  readonly format?: number | undefined;
-  /** Earlier releases leave it out. */
-  readonly report?: ServerStatus | undefined;
+  /** The data format of the sender's release. */
+  readonly format: number;
+  readonly report: ServerStatus;
 }
 
 /** A server's own report about itself, which overrides gossip. Handshakes and pongs carry it. */
@@ -74,16 +73,18 @@ export function decodeHello(bytes: Bytes): Hello | undefined {
   const { version, datacenter, from, to, life, format, report } = value as Readonly<Record<string, unknown>>;
   const versionNumber = checkedInteger(version);
   if (versionNumber === undefined || !isText(datacenter) || !isText(from) || !isText(to) || !isText(life)) return undefined;
-  return { version: versionNumber, datacenter, from, to, life, format: checkedInteger(format), report: reportOf(report) };
+  const [formatNumber, status] = [checkedInteger(format), reportOf(report)];
+  if (formatNumber === undefined || status === undefined) return undefined;
+  return { version: versionNumber, datacenter, from, to, life, format: formatNumber, report: status };
 }
 
 export function encodePong(report: ServerStatus): Bytes {
   return encodeFrame(frameType.pong, encode(report));
 }
 
-/** Returns undefined for the empty pong of an earlier release. */
+/** Returns undefined for bytes that are no report. */
 export function decodePong(body: Bytes): ServerStatus | undefined {
-  return body.length === 0 ? undefined : reportOf(tryDecode(body)?.value);
+  return reportOf(tryDecode(body)?.value);
 }
 
 function reportOf(value: unknown): ServerStatus | undefined {
@@ -114,28 +115,22 @@ const codes: ReadonlySet<string> = new Set<ErrorCode>([
   "not-supported",
   "insufficient-memory",
   "no-leader",
+  "leadership-lost",
+  "unknown-method",
   "no-datacenter",
   "timeout",
   "closed",
 ]);
 
-/** Earlier releases know only the wider code. */
-const sentAs: Readonly<Partial<Record<ErrorCode, ErrorCode>>> = {
-  "leadership-lost": "no-leader",
-  "unknown-method": "not-supported",
-};
-
 export function encodeFailure(error: unknown): Bytes {
   const message = error instanceof Error ? error.message : String(error);
   const code = error instanceof AgentError ? error.code : "rejected";
-  return encode([sentAs[code] ?? code, message]);
+  return encode([code, message]);
 }
 
 export function decodeFailure(bytes: Bytes): AgentError {
   const value = tryDecode(bytes)?.value;
   const [code, message] = Array.isArray(value) ? (value as readonly unknown[]) : [];
-  if (code === "no-leader" && typeof message === "string" && message.includes(leadershipLost))
-    return new AgentError("leadership-lost", { message });
   return new AgentError(typeof code === "string" && codes.has(code) ? (code as ErrorCode) : "rejected", {
     message: typeof message === "string" ? message : "the other server refused without a reason",
   });

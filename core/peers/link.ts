@@ -224,7 +224,7 @@ export class Link {
         onGone();
       }
       this.#life = hello.life;
-      this.#format = hello.format ?? 1;
+      this.#format = hello.format;
       this.#onReport(hello.report);
       this.#open(stream);
       await this.#receive(stream, reader);

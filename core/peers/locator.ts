@@ -145,7 +145,7 @@ export class Locator {
 
   /** Called when a process has sent a handshake under the ID. It knows its address best. */
   onGreeting({ life, report }: Hello): void {
-    const at = report && parseAddress(report.address);
+    const at = parseAddress(report.address);
     this.link.poke();
     if (at === undefined || life === this.#caller?.life) return;
     this.#caller = { life, at };
@@ -188,7 +188,7 @@ export class Locator {
   #neededIndex(): LogIndex {
     const { hello, knownIndex } = this.#options;
     // Only before the first election do voters have no log.
-    const least = (hello().report?.lastIndex ?? 0) > 1 ? 1 : 0;
+    const least = hello().report.lastIndex > 1 ? 1 : 0;
     return Math.max(least, this.#keptIndex, knownIndex());
   }
 
@@ -240,7 +240,7 @@ export class Locator {
     if (this.#isClosed || isSame(at, link.at)) return;
     const now = this.#options.clock.monotonic();
     // The link needs time to open at the server's own address. A relay must not pull it back first.
-    if (hello.report?.address === formatAddress(link.at) && now < this.#movedAt + probeTimeout) return;
+    if (hello.report.address === formatAddress(link.at) && now < this.#movedAt + probeTimeout) return;
     const isConfigured = isSame(at, this.#location.configured);
     let refusal: string | undefined;
     if (link.isOpen && hello.life !== link.life && !isConfigured) this.onRival(hello.life);
@@ -248,13 +248,13 @@ export class Locator {
     else if (hello.life === link.life) {
       // One process has two addresses. The one that it advertises counts. The link would be
       // refused there until the leader has filled its log.
-      if (hello.report?.address !== formatAddress(at) || this.lacksEntries) return;
+      if (hello.report.address !== formatAddress(at) || this.lacksEntries) return;
     } else refusal = isConfigured ? this.#refusal(at, hello) : "the first one still answers";
     if (refusal === undefined) {
       this.#movedAt = now;
       link.setAddress(at);
       this.#search();
-    } else if (hello.report?.isLoaded !== false && hello.life !== this.#reported) {
+    } else if (hello.report.isLoaded && hello.life !== this.#reported) {
       this.#reported = hello.life;
       const fields = { id: hello.from, address: formatAddress(link.at), claimant: formatAddress(at), reason: refusal };
       this.#options.logger.log("warn", "ignoring a second address for the node ID of a server", fields);
@@ -263,8 +263,6 @@ export class Locator {
 
   /** Returns the reason why a handshake does not prove that the server is at this address. */
   #refusal(at: Address, { report, life }: Hello): string | undefined {
-    // An earlier release cannot prove more than its ID, and must be able to move during an upgrade.
-    if (report === undefined) return undefined;
     if (report.address !== formatAddress(at)) return `the server that answers there advertises ${report.address}`;
     if (this.#location.needsLog !== true) return undefined;
     if (!report.isLoaded) return "it has not read its log yet";

@@ -227,7 +227,7 @@ export class Peers {
       silence.broken();
       switch (frame.type) {
         case frameType.message:
-          if (!this.#stopped) this.#events.onMessage(peer, frame.body, hello.report?.address);
+          if (!this.#stopped) this.#events.onMessage(peer, frame.body, hello.report.address);
           break;
         case frameType.request: {
           const request = takeNumber(frame.body);
@@ -309,7 +309,7 @@ export class Peers {
         this.#locators.get(hello.from)?.onRival(hello.life);
         await this.#link(hello.from)?.ping();
       }
-      const refusal = hello === undefined ? "no greeting" : this.#refusalOf(hello, stream.remote);
+      const refusal = hello === undefined ? "no greeting" : this.#refusalOf(hello);
       if (hello !== undefined && refusal === undefined) {
         stream.write(encodeFrame(frameType.hello, encodeHello(this.#hello(hello.from))));
         this.#locators.get(hello.from)?.onGreeting(hello);
@@ -324,7 +324,7 @@ export class Peers {
     }
   }
 
-  #refusalOf(hello: Hello, remote: Address): string | undefined {
+  #refusalOf(hello: Hello): string | undefined {
     const { nodeId, datacenter } = this.#options;
     if (hello.version !== protocolVersion) return `version ${hello.version} of the protocol is not spoken here`;
     if (hello.datacenter !== datacenter) return `this server belongs to the datacenter ${datacenter}`;
@@ -332,8 +332,7 @@ export class Peers {
     if (hello.from === nodeId) return "a server with the same ID";
     const holder = this.addressOf(hello.from);
     if (holder === undefined || !this.#isSecond(hello)) return undefined;
-    const claimant = hello.report?.address ?? remote.host;
-    return `the node ID ${hello.from} is in use at ${formatAddress(holder)}, so the server at ${claimant} cannot have it`;
+    return `the node ID ${hello.from} is in use at ${formatAddress(holder)}, so the server at ${hello.report.address} cannot have it`;
   }
 
   /** Writes one line in a while, because a server that is rejected keeps trying. */

@@ -95,7 +95,6 @@ export interface Append extends Envelope {
   readonly entries: readonly LogEntry[];
   /**
    * The message only passes on the commit index, so the leader wants only a refusal as answer.
-   * Earlier releases neither set nor read this.
    */
   readonly isCommitOnly?: true;
   /** The CRC-32 of the data of the previous entry. Only probes have it; see conflict.ts. */

@@ -181,7 +181,7 @@ class Fields {
     const item = this.#items[this.#at++];
     return typeof item === "boolean" ? item : this.#break(false);
   }
-  /** A boolean that earlier releases leave out. */
+  /** A boolean that is false if it is left out. */
   addedFlag(): boolean {
     return this.#items[this.#at++] === true;
   }

@@ -108,7 +108,7 @@ async function ask(enrollment: TlsEnrollment, runtime: EnrollRuntime): Promise<G
       : { answer: await askRendezvous(issuer.url, request, runtime), demandsTls: false };
   const outcome = await openAnswer(web, enrollment, answer);
   if (outcome === undefined) throw refuse("the answer does not come from the code's issuer");
-  // A server of an earlier release brings no TLS. The key pair may ask again at no cost.
+  // A grant without TLS is useless at such a server. The key pair may ask again at no cost.
   return typeof outcome !== "string" && demandsTls && enrollment.lacksTls && outcome.tls === undefined ? "needs-tls" : outcome;
 }
 

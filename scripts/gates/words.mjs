@@ -18,19 +18,19 @@ const words = [
   ["veil(?:s|ed)?", "hidden"],
   ["sight", "result filter"],
   ["slips?", "fragment"],
-  ["founders?|foundings|(?:a|the) founding", "bootstrap"],
-  ["premise|(?:the|its|their) premises", "precondition"],
-  ["(?<!(?:FROM|INTO|EXISTS|ON) )agenda(?!_by_due)", "alarms"],
+  ["founders?|foundings?", "bootstrap"],
+  ["premises?", "precondition"],
+  ["office", "leadership"],
+  ["belonging", "claim"],
+  ["agenda", "alarms"],
 ].map(([pattern, instead]) => [new RegExp(`(?<![a-z])(?:${pattern})(?![a-z])`, "i"), instead]);
 
 /** These match as they are written. The ones that are also English words match only as types. */
 const identifiers = [
   ["LeaderLine", "LeaderForwarder"],
-  [String.raw`\w*Founding\w*`, "Bootstrap"],
   ["Guarded(?:Store|Writes)", "AclStore or AclWrites"],
   ["isNarrowed", "isFiltered"],
   ["SharedReads", "QueryCache"],
-  ["takeOffice", "recordLeader"],
   ["Routing(?:Answers|Command|Query)", "Connect…"],
   ["inTime", "withTimeout"],
   ["tellMetrics", "emitMetrics"],

@@ -7,15 +7,13 @@ import { X509Certificate } from "node:crypto";
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
-import { meshAsOf18 } from "../interop/differential/later-mesh.ts";
 import { Group, type Server } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { withoutChangesSince18 } from "../support/since-1.8.ts";
 import { insist } from "../support/wait-limit.ts";
 import { consulPath, RunningAgent, root, temporaryFolder } from "../support/program.ts";
 
-/** The last commit in which ACLs, Connect, prepared queries and join codes were not plugins. */
-const oldCommit = "37b7298983e86b4959ff99b6cee26ed025115bfc";
+/** The baseline: the last release, or before the first one a commit with its data format. */
+const oldCommit = "73405f1cb7a11dcc02923c2cde3aca21ed3219cd";
 
 /** The reason to skip these tests, or false. */
 function missingHistory(): string | false {
@@ -109,9 +107,7 @@ describe("a server of the old release", { skip }, () => {
   async function readTables(agent: RunningAgent): Promise<unknown> {
     const rows = await Promise.all(tables.map((path) => call(agent, `GET /v1/${path}`)));
     // This field of a join code changes with the clock.
-    return meshAsOf18(
-      JSON.parse(withoutChangesSince18(JSON.stringify(rows)), (key, value) => (key === "SecondsLeft" ? undefined : value)),
-    );
+    return JSON.parse(JSON.stringify(rows), (key, value) => (key === "SecondsLeft" ? undefined : value));
   }
 
   /** With only one server, the client cannot choose one of its own release. */

@@ -2,7 +2,7 @@ import type { Alarms } from "../../core/ports/alarms.ts";
 import { assert, describe, it } from "../support/harness.ts";
 
 /** Each call of `open` gives the alarms as a new run of the agent finds them. */
-export function agendaContract(name: string, open: () => Alarms): void {
+export function alarmsContract(name: string, open: () => Alarms): void {
   describe(`alarms of ${name}`, () => {
     it("the last item of a name is there after a restart", () => {
       for (const item of [{ due: 4e12 + 0.5, note: { output: "ä\u0000" } }, { note: 1 }]) {

@@ -11,7 +11,7 @@ import type { Agent } from "../../core/agent/agent.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import { readFrame, writeFrame } from "../../core/dns/frames.ts";
 import { encodeFrame, FrameReader, frameType } from "../../core/peers/frames.ts";
-import { encodeHello, protocolVersion } from "../../core/peers/handshake.ts";
+import { encodeHello } from "../../core/peers/handshake.ts";
 import type { Credential } from "../../core/ports/certificates.ts";
 import { type Address, type ByteStream, formatAddress, type TlsOptions } from "../../core/ports/mod.ts";
 import { callOnce } from "../../core/rpc/client.ts";
@@ -22,6 +22,7 @@ import { readAll } from "../contract/streams.ts";
 import { testAuthority } from "../support/certificates.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { helloOf } from "../support/hello.ts";
 import { joinCodesAt } from "../support/join-codes.ts";
 import { insist, waitLimit } from "../support/wait-limit.ts";
 import { tlsFiles, verifyAll } from "../support/tls-files.ts";
@@ -106,7 +107,7 @@ function ping(stream: ByteStream): Promise<unknown> {
 }
 
 async function greetAsServer(agent: AgentHandle, stream: ByteStream): Promise<void> {
-  const hello = { version: protocolVersion, datacenter: "dc1", from: "intruder", to: agent.nodeId, life: "1" };
+  const hello = helloOf({ from: "intruder", to: agent.nodeId });
   stream.write(Uint8Array.of(firstByte.ownRaft));
   stream.write(encodeFrame(frameType.hello, encodeHello(hello)));
   assert.equal((await new FrameReader(stream).read())?.type, frameType.hello);

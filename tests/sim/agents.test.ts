@@ -135,7 +135,7 @@ describe("three simulated servers under faults", () => {
  * servers, and no other may have been bootstrapped. bootstrap-swarm.ts tests the bootstrap alone
  * under worse faults.
  */
-async function founding(seed: number): Promise<void> {
+async function runBootstrap(seed: number): Promise<void> {
   const log: string[] = [];
   const world = new World(seed);
   const random = world.random.fork("founding");
@@ -204,6 +204,6 @@ async function founding(seed: number): Promise<void> {
 
 describe("three simulated servers that have no data yet", () => {
   it("become one group soon after the last was started and all reach one another", async () => {
-    for (let seed = 1; seed <= bootstrapSeeds; seed++) await founding(seed);
+    for (let seed = 1; seed <= bootstrapSeeds; seed++) await runBootstrap(seed);
   });
 });

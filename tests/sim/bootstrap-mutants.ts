@@ -2,7 +2,7 @@
  * Errors planted in the bootstrap of a cluster (bootstrap-swarm.ts). mutants.ts explains their
  * purpose.
  */
-import type { huntFounding } from "./bootstrap-swarm.ts";
+import type { huntBootstrap } from "./bootstrap-swarm.ts";
 import { load, type Mutation } from "./mutants.ts";
 
 const member = "core/agent/bootstrap/member.ts";
@@ -72,9 +72,9 @@ export const bootstrapMutations: readonly Mutation[] = [
 ];
 
 /** Bundles the swarm with the error in it. Returns the function that searches its seeds. */
-export async function loadFoundingMutant(mutation: Mutation, directory: string): Promise<typeof huntFounding> {
+export async function loadBootstrapMutant(mutation: Mutation, directory: string): Promise<typeof huntBootstrap> {
   const module = (await load(mutation, "tests/sim/bootstrap-swarm.ts", directory)) as {
-    readonly huntFounding: typeof huntFounding;
+    readonly huntBootstrap: typeof huntBootstrap;
   };
-  return module.huntFounding;
+  return module.huntBootstrap;
 }

@@ -35,7 +35,7 @@ import type { Millis, NodeId } from "../../core/types/ids.ts";
 import type { Catch } from "./mutants.ts";
 
 /** A violation of one of the rules above. */
-class FoundingFault extends Error {
+class BootstrapFault extends Error {
   readonly rule: string;
 
   constructor(rule: string, message: string) {
@@ -102,7 +102,7 @@ class Server {
         ask: async (to, request, timeout) => {
           const bytes = await swarm.request(this, to, timeout, async (server) => {
             const read = decodeRequest(encodeRequest(request));
-            if (read?.kind !== "founding") throw new Error("a request that cannot be read");
+            if (read?.kind !== "bootstrap") throw new Error("a request that cannot be read");
             this.swarm.tell(id, `asks ${to}: ${describe(read.message as BootstrapMessage)}`);
             const answer = await server.answer(id, read.message);
             this.swarm.tell(to, `answers ${id}: ${answer.kind}`);
@@ -187,7 +187,7 @@ class Swarm {
   readonly log: string[] = [];
   /** Open questions of leaders to new servers. */
   readonly #claiming = new Set<string>();
-  #fault: FoundingFault | undefined;
+  #fault: BootstrapFault | undefined;
   /** The servers on one side of the cut. */
   #side = new Set<NodeId>();
   #lossPermille: number;
@@ -251,7 +251,7 @@ class Swarm {
         const watch = (): void => {
           if (this.#fault !== undefined) reject(this.#fault);
           else if (this.#allBelong()) resolve();
-          else if (world.now > end) reject(new FoundingFault("liveness", `without a group: ${this.#stranded().join(" ")}`));
+          else if (world.now > end) reject(new BootstrapFault("liveness", `without a group: ${this.#stranded().join(" ")}`));
           else world.at(50, watch);
         };
         watch();
@@ -306,7 +306,7 @@ class Swarm {
   }
 
   #violated(rule: string, message: string): void {
-    this.#fault ??= new FoundingFault(rule, message);
+    this.#fault ??= new BootstrapFault(rule, message);
   }
 
   #take(server: Server, group: Group): void {
@@ -503,18 +503,18 @@ function member(id: NodeId, status: Member["status"], expect: number): Member {
 }
 
 function describe(message: BootstrapMessage): string {
-  const { kind, founding } = message;
+  const { kind, attempt } = message;
   const ballot = "ballot" in message ? ` ${message.ballot.round}${message.ballot.by}` : "";
   const outcome = "outcome" in message ? ` ${message.outcome}` : "";
-  return `${kind} ${founding.number}${founding.by}:${names(founding.servers)}${ballot}${outcome}`;
+  return `${kind} ${attempt.number}${attempt.by}:${names(attempt.servers)}${ballot}${outcome}`;
 }
 
 function names(servers: readonly RaftServer[]): string {
   return servers.map(({ id }) => id).join("");
 }
 
-/** Rejects with a {@link FoundingFault}. `story` contains the events. */
-export async function runFounding(seed: number, story: string[] = []): Promise<{ readonly groups: number }> {
+/** Rejects with a {@link BootstrapFault}. `story` contains the events. */
+export async function runBootstrap(seed: number, story: string[] = []): Promise<{ readonly groups: number }> {
   const swarm = new Swarm(seed);
   try {
     await swarm.run();
@@ -525,12 +525,12 @@ export async function runFounding(seed: number, story: string[] = []): Promise<{
 }
 
 /** Returns the first seed in which a rule is broken. */
-export async function huntFounding(seeds: number): Promise<Catch | undefined> {
+export async function huntBootstrap(seeds: number): Promise<Catch | undefined> {
   for (let seed = 1; seed <= seeds; seed++) {
     try {
-      await runFounding(seed);
+      await runBootstrap(seed);
     } catch (error) {
-      if (!(error instanceof FoundingFault)) throw error;
+      if (!(error instanceof BootstrapFault)) throw error;
       return { seed, failure: { checker: error.rule, message: error.message } };
     }
   }

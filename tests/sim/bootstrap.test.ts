@@ -2,7 +2,7 @@
  * Bootstrapping a cluster under all kinds of faults. bootstrap-swarm.ts lists them, and the rules.
  */
 import { assert, describe, it } from "../support/harness.ts";
-import { runFounding } from "./bootstrap-swarm.ts";
+import { runBootstrap } from "./bootstrap-swarm.ts";
 
 /** The number of seeds. Each takes about 20 ms. */
 const seeds = Number(process.env["BOOTSTRAP_SEEDS"] ?? 200);
@@ -13,7 +13,7 @@ describe("servers that bootstrap a cluster while they are cut off, crash, are pa
     for (let seed = 1; seed <= seeds; seed++) {
       const story: string[] = [];
       try {
-        const { groups } = await runFounding(seed, story);
+        const { groups } = await runBootstrap(seed, story);
         if (groups > 1) several++;
       } catch (error) {
         throw new Error(`seed ${seed}: ${String(error)}\n${story.join("\n")}`, { cause: error });

@@ -7,7 +7,8 @@
  */
 import { Catalog } from "../../core/catalog/catalog.ts";
 import type { Command, TxnKvVerb, TxnOp } from "../../core/catalog/model/commands.ts";
-import { completeCa } from "../../core/catalog/apply/connect-ca.ts";
+import type { CaFields } from "../../core/catalog/model/ca-records.ts";
+import { defaultCaConfiguration } from "../../core/connect/ca-settings.ts";
 import { restoreChunkBytesMax } from "../../core/catalog/snapshot/restore.ts";
 import { txnOpsMax } from "../../core/catalog/apply/txn.ts";
 import { encodeCommand, StateMachine } from "../../core/agent/server/raft/fsm.ts";
@@ -148,9 +149,6 @@ const commands: { readonly [Kind in Command["kind"]]: (snapshot: Bytes) => reado
   intentionDeleteBetween: () => [
     [putIntention("i", "web => db"), { kind: "intentionDeleteBetween", source: endOf("web"), destination: endOf("db") }],
   ],
-  intentionsReplace: () => [
-    [putIntention("i", "web => db"), { kind: "intentionsReplace", destination: endOf("db"), intentions: [] }],
-  ],
   intentionDelete: () => [[putIntention("i", "web => db"), { kind: "intentionDelete", id: "i" }]],
   caCreate: () => [[{ kind: "caCreate", ...ca }]],
   caReplace: () => [
@@ -171,7 +169,24 @@ const commands: { readonly [Kind in Command["kind"]]: (snapshot: Bytes) => reado
   restoreDiscard: () => [[{ kind: "restoreDiscard", id: "r" }]],
   barrier: () => [[{ kind: "barrier" }]],
 };
-const ca = completeCa({ key: "k", root: { id: "i", keyId: "k", clusterId: "c", cert: "c" }, createIndex: 1, modifyIndex: 1 });
+const ca: CaFields = {
+  key: "k",
+  root: {
+    id: "i",
+    name: "n",
+    keyId: "k",
+    clusterId: "c",
+    cert: "c",
+    intermediates: [],
+    serial: "0",
+    notBefore: 0,
+    notAfter: 1,
+    keyKind: { type: "ec", bits: 256 },
+  },
+  intermediate: "",
+  retired: [],
+  configuration: defaultCaConfiguration,
+};
 const invite: Command = {
   kind: "inviteCreate",
   keys: { id: "i", requestKey: "k", verifier: "v" },

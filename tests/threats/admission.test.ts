@@ -2,7 +2,7 @@
 import { parseCode } from "../../core/acl/join-code.ts";
 import { createKeyPair } from "../../core/acl/join-code-exchange.ts";
 import { FrameReader } from "../../core/peers/frames.ts";
-import { greet, protocolVersion } from "../../core/peers/handshake.ts";
+import { greet } from "../../core/peers/handshake.ts";
 import type { Credential } from "../../core/ports/certificates.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";
 import { callOnce } from "../../core/rpc/client.ts";
@@ -15,6 +15,7 @@ import { Fields } from "../../core/codec/fields.ts";
 import { managementSecret } from "../support/acl.ts";
 import { testAuthority } from "../support/certificates.ts";
 import { assert, itWithCleanup as it } from "../support/harness.ts";
+import { helloOf } from "../support/hello.ts";
 import { joinCodesAt } from "../support/join-codes.ts";
 import { fc } from "../support/property.ts";
 import { waitLimit } from "../support/wait-limit.ts";
@@ -39,7 +40,7 @@ async function call(opening: Promise<ByteStream>, method: string) {
 async function speakRaft({ server }: Cluster, opening: Promise<ByteStream>): Promise<void> {
   const stream = await opening;
   const ends = { from: "eeeeeeee-0000-0000-0000-000000000001" as NodeId, to: server.nodeId as NodeId };
-  const hello = { version: protocolVersion, datacenter: "dc1", life: "1", ...ends };
+  const hello = helloOf(ends);
   await greet(stream, new FrameReader(stream), hello).finally(() => stream.abort(new Error("done")));
 }
 

@@ -50,7 +50,7 @@ export function needsOfCommand(
     case "coordinates":
       return command.updates.map(({ node }) => toWrite("node", node));
     case "barrier":
-      if (command.office !== undefined) throw onlyForServers(command.kind);
+      if (command.leadership !== undefined) throw onlyForServers(command.kind);
       return [];
     case "aclPut":
     case "aclDelete":
@@ -102,7 +102,6 @@ function needsOfConnect(command: ConnectCommand, rows: Rows): readonly Permissio
       return [toWrite("intention", intention.destination.name), ...replaced];
     }
     case "intentionDeleteBetween":
-    case "intentionsReplace":
       return [toWrite("intention", command.destination.name)];
     case "intentionDelete":
       return onIntention(command.id, rows) ?? { kind: "took", effect: false };

@@ -128,13 +128,13 @@ function withOwnPrecondition(command: RegisterCommand): Required<RegisterCommand
     service,
     checks,
     now,
-    premises: "own",
+    preconditions: "own",
   };
 }
 
 function withPreconditions(command: Command, rows: Rows): Command {
   return rows instanceof RecordingRows && rows.preconditions.length > 0
-    ? extended(command, { premises: rows.preconditions })
+    ? extended(command, { preconditions: rows.preconditions })
     : command;
 }
 

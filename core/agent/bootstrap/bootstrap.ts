@@ -112,7 +112,7 @@ export interface BootstrapOptions {
   };
   /** Sends a message to another server, whose {@link Bootstrap.answer} replies. */
   readonly requests: {
-    ask(to: NodeId, request: { readonly kind: "founding"; readonly message: unknown }, timeout: Millis): Promise<unknown>;
+    ask(to: NodeId, request: { readonly kind: "bootstrap"; readonly message: unknown }, timeout: Millis): Promise<unknown>;
   };
 }
 
@@ -189,7 +189,7 @@ export class Bootstrap {
 
   /** The servers of the bootstrap attempt in which this one is enrolled. */
   get enrolledWith(): readonly RaftServer[] {
-    return this.#record.enrolment?.founding.servers ?? [];
+    return this.#record.enrolment?.attempt.servers ?? [];
   }
 
   /** Decides what to do next. Call it when members have changed. */
@@ -211,7 +211,7 @@ export class Bootstrap {
       return;
     }
     const left = this.#settleAt - this.#options.clock.monotonic();
-    if (this.#leads(enrolment, decision)) void this.#converse(() => this.#lead(enrolment.founding));
+    if (this.#leads(enrolment, decision)) void this.#converse(() => this.#lead(enrolment.attempt));
     else if (left <= 0 || this.#isSettling(enrolment) || this.#isOutdated(enrolment, decision))
       void this.#converse(() => this.#settle(enrolment));
     else this.#arm(left);
@@ -224,9 +224,9 @@ export class Bootstrap {
   async answer(from: NodeId, raw: unknown): Promise<BootstrapAnswer> {
     const message = readBootstrapMessage(raw);
     if (message === undefined) throw new AgentError("bad-request", { message: "not a bootstrap message" });
-    const { founding } = message;
-    const speaks = message.kind === "enrol" ? founding.by === from : !("ballot" in message) || message.ballot.by === from;
-    const isOf = (id: NodeId): boolean => founding.servers.some((server) => server.id === id);
+    const { attempt } = message;
+    const speaks = message.kind === "enrol" ? attempt.by === from : !("ballot" in message) || message.ballot.by === from;
+    const isOf = (id: NodeId): boolean => attempt.servers.some((server) => server.id === id);
     if (!speaks || !isOf(from) || !isOf(this.#options.nodeId))
       throw new AgentError("bad-request", { message: `${from} may not ask this server to ${message.kind}` });
     return this.#answer(message);
@@ -258,7 +258,7 @@ export class Bootstrap {
 
   /** True for our own bootstrap attempt if its set is still the servers that we see. */
   #leads(enrolment: Enrolment, decision: BootstrapDecision): boolean {
-    return this.#isOurs(enrolment) && decision.kind === "ask" && sameServers(decision.servers, enrolment.founding.servers);
+    return this.#isOurs(enrolment) && decision.kind === "ask" && sameServers(decision.servers, enrolment.attempt.servers);
   }
 
   /** True for our own bootstrap attempt if we now see other servers than its set. */
@@ -267,15 +267,15 @@ export class Bootstrap {
   }
 
   /** True if this server is the initiator, and no other has taken over. */
-  #isOurs({ founding, promised }: Enrolment): boolean {
-    return founding.by === this.#options.nodeId && promised.round === 0 && this.#roundHeard === 0;
+  #isOurs({ attempt, promised }: Enrolment): boolean {
+    return attempt.by === this.#options.nodeId && promised.round === 0 && this.#roundHeard === 0;
   }
 
   /** True while our proposal is open, and we have promised nothing to a higher one. */
-  #isSettling({ founding, promised }: Enrolment): boolean {
+  #isSettling({ attempt, promised }: Enrolment): boolean {
     const { ballot } = this.#proposal ?? {};
     return (
-      this.#proposal?.attempt === founding && ballot !== undefined && compareBallots(ballot, promised) === 0 && ballot.round > 0
+      this.#proposal?.attempt === attempt && ballot !== undefined && compareBallots(ballot, promised) === 0 && ballot.round > 0
     );
   }
 
@@ -296,7 +296,7 @@ export class Bootstrap {
   async #begin(servers: readonly RaftServer[]): Promise<Millis> {
     const number = Math.max(this.#record.highest, this.#numberHeard) + 1;
     // This server enrols first, durably. So no number is ever used for two sets.
-    const { kind } = await this.#answer({ kind: "enrol", founding: { number, by: this.#options.nodeId, servers } });
+    const { kind } = await this.#answer({ kind: "enrol", attempt: { number, by: this.#options.nodeId, servers } });
     return kind === "enrolled" ? 0 : againAfter;
   }
 
@@ -306,28 +306,28 @@ export class Bootstrap {
   }
 
   async #settle(enrolment: Enrolment): Promise<Millis> {
-    const { founding, promised } = enrolment;
+    const { attempt, promised } = enrolment;
     if (!this.#isSettling(enrolment)) {
       const ballot: Ballot = { round: Math.max(promised.round, this.#roundHeard) + 1, by: this.#options.nodeId };
       // This server promises first, durably. So no ballot is ever used twice.
-      await this.#answer({ kind: "prepare", founding, ballot });
-      this.#propose(founding, ballot);
+      await this.#answer({ kind: "prepare", attempt, ballot });
+      this.#propose(attempt, ballot);
     }
     const conclusion = await this.#advance();
     this.#extendTimeout();
     if (conclusion.kind === "open") {
-      const waitsFor = founding.servers.filter(({ id }) => conclusion.silent.includes(id)).map(({ address }) => address);
+      const waitsFor = attempt.servers.filter(({ id }) => conclusion.silent.includes(id)).map(({ address }) => address);
       this.#say(
-        `${founding.number} ${founding.by}`,
+        `${attempt.number} ${attempt.by}`,
         "warn",
         "waiting for a majority of the servers that began to bootstrap the cluster",
         {
-          servers: founding.servers.map(({ address }) => address).join(","),
+          servers: attempt.servers.map(({ address }) => address).join(","),
           silent: waitsFor.join(","),
         },
       );
     }
-    return this.#conclude(founding, conclusion);
+    return this.#conclude(attempt, conclusion);
   }
 
   #propose(attempt: Attempt, ballot: Ballot): void {
@@ -367,7 +367,7 @@ export class Bootstrap {
   /** Leaves a void attempt, and tells the others. Returns the delay before the next one. */
   async #voided(attempt: Attempt, refusal: BootstrapNack | undefined): Promise<Millis> {
     const { logger, nodeId } = this.#options;
-    const message = { kind: "voided", founding: attempt } as const;
+    const message = { kind: "voided", attempt } as const;
     await this.#answer(message);
     for (const { id } of attempt.servers) if (id !== nodeId) void this.#ask(id, message); // never rejects
     if (refusal === undefined) return againAfter;
@@ -389,7 +389,7 @@ export class Bootstrap {
     const { nodeId, requests, logger } = this.#options;
     try {
       if (to === nodeId) return await this.#answer(message);
-      return readBootstrapAnswer(await requests.ask(to, { kind: "founding", message }, answerTimeout));
+      return readBootstrapAnswer(await requests.ask(to, { kind: "bootstrap", message }, answerTimeout));
     } catch (error) {
       logger.log("debug", "Failed to confirm peer status for server (will retry).", { server: to, error: messageOf(error) });
       return undefined;
@@ -400,7 +400,7 @@ export class Bootstrap {
     const { raft, clock } = this.#options;
     // Now, and not after the write that may be under way: the proposer lives.
     const isTimely = clock.monotonic() - this.#promisedAt < proposerTimeMax;
-    if (isTimely && enrolledIn(this.#record, message.founding) !== undefined) this.#extendTimeout();
+    if (isTimely && enrolledIn(this.#record, message.attempt) !== undefined) this.#extendTimeout();
     return this.#change((record) =>
       answerBootstrap(record, message, {
         hasData: raft.hasData,
@@ -430,7 +430,7 @@ export class Bootstrap {
         const { record, answer } = decide(before);
         if (record !== before) await this.#save(record);
         this.#record = record;
-        if (record.enrolment?.founding !== before.enrolment?.founding) this.#enrolmentChanged();
+        if (record.enrolment?.attempt !== before.enrolment?.attempt) this.#enrolmentChanged();
         return answer;
       } finally {
         this.#changesWaiting--;

@@ -40,13 +40,13 @@ export interface Answered {
  * would be late for each repetition.
  */
 export function answerBootstrap(record: BootstrapRecord, message: BootstrapMessage, view: MemberView): Answered {
-  const { founding } = message;
-  const enrolment = enrolledIn(record, founding);
+  const { attempt } = message;
+  const enrolment = enrolledIn(record, attempt);
   switch (message.kind) {
     case "enrol":
-      return enrol(record, enrolment, founding, view);
+      return enrol(record, enrolment, attempt, view);
     case "prepare": {
-      if (enrolment === undefined) return refuse(record, founding, view);
+      if (enrolment === undefined) return refuse(record, attempt, view);
       const { ballot } = message;
       if (compareBallots(ballot, enrolment.promised) < 0) return { record, answer: behind(enrolment) };
       const { accepted, promised } = enrolment;
@@ -56,7 +56,7 @@ export function answerBootstrap(record: BootstrapRecord, message: BootstrapMessa
       };
     }
     case "accept": {
-      if (enrolment === undefined) return refuse(record, founding, view);
+      if (enrolment === undefined) return refuse(record, attempt, view);
       const { ballot, outcome } = message;
       if (compareBallots(ballot, enrolment.promised) < 0) return { record, answer: behind(enrolment) };
       const { accepted } = enrolment;
@@ -83,7 +83,7 @@ export function answerClaim(
   record: BootstrapRecord,
   servers: readonly NodeId[],
 ): { readonly record: BootstrapRecord; readonly answer: readonly NodeId[] } {
-  if (record.enrolment !== undefined) return { record, answer: record.enrolment.founding.servers.map(({ id }) => id) };
+  if (record.enrolment !== undefined) return { record, answer: record.enrolment.attempt.servers.map(({ id }) => id) };
   const { claimed } = record;
   if (claimed.length > 0 && !servers.some((id) => claimed.includes(id))) return { record, answer: claimed };
   // The same cluster may have other servers by now.
@@ -93,8 +93,8 @@ export function answerClaim(
 
 /** Returns undefined if the server is not enrolled in `attempt`. */
 export function enrolledIn({ enrolment }: BootstrapRecord, attempt: Attempt): Enrolment | undefined {
-  if (enrolment === undefined || !sameAttempt(enrolment.founding, attempt)) return undefined;
-  return sameServers(enrolment.founding.servers, attempt.servers) ? enrolment : undefined;
+  if (enrolment === undefined || !sameAttempt(enrolment.attempt, attempt)) return undefined;
+  return sameServers(enrolment.attempt.servers, attempt.servers) ? enrolment : undefined;
 }
 
 function enrol(record: BootstrapRecord, enrolment: Enrolment | undefined, attempt: Attempt, view: MemberView): Answered {
@@ -104,7 +104,7 @@ function enrol(record: BootstrapRecord, enrolment: Enrolment | undefined, attemp
   if (!free || view.isReadReplica === true || attempt.number <= record.highest) return refuse(record, attempt, view);
   const promised = { round: 0, by: attempt.by };
   return {
-    record: { ...record, highest: attempt.number, enrolment: { founding: attempt, promised, accepted: undefined } },
+    record: { ...record, highest: attempt.number, enrolment: { attempt, promised, accepted: undefined } },
     answer,
   };
 }

@@ -40,16 +40,15 @@ export interface Accepted {
   readonly outcome: Outcome;
 }
 
-/** The field `founding` is the attempt. Servers of earlier releases read it by that name. */
 export type BootstrapMessage =
   /** "Belong to my bootstrap attempt, and to no other until this one is settled." */
-  | { readonly kind: "enrol"; readonly founding: Attempt }
+  | { readonly kind: "enrol"; readonly attempt: Attempt }
   /** "Accept no lower ballot from now on." Paxos 1a. */
-  | { readonly kind: "prepare"; readonly founding: Attempt; readonly ballot: Ballot }
+  | { readonly kind: "prepare"; readonly attempt: Attempt; readonly ballot: Ballot }
   /** "Accept this outcome." Paxos 2a. */
-  | { readonly kind: "accept"; readonly founding: Attempt; readonly ballot: Ballot; readonly outcome: Outcome }
+  | { readonly kind: "accept"; readonly attempt: Attempt; readonly ballot: Ballot; readonly outcome: Outcome }
   /** "This bootstrap attempt has failed." */
-  | { readonly kind: "voided"; readonly founding: Attempt };
+  | { readonly kind: "voided"; readonly attempt: Attempt };
 
 /** All of these are durable before they are sent. */
 export type BootstrapAnswer =
@@ -92,14 +91,14 @@ type Fields = Readonly<Record<string, unknown>>;
 
 /** Returns undefined if `value` is no message. */
 export function readBootstrapMessage(value: unknown): BootstrapMessage | undefined {
-  const { kind, founding: rawAttempt, ballot: rawBallot, outcome } = fieldsOf(value);
-  const founding = readAttempt(rawAttempt);
-  if (founding === undefined) return undefined;
-  if (kind === "enrol" || kind === "voided") return { kind, founding };
+  const { kind, attempt: rawAttempt, ballot: rawBallot, outcome } = fieldsOf(value);
+  const attempt = readAttempt(rawAttempt);
+  if (attempt === undefined) return undefined;
+  if (kind === "enrol" || kind === "voided") return { kind, attempt };
   const ballot = readBallot(rawBallot);
   if (ballot === undefined) return undefined;
-  if (kind === "prepare") return { kind, founding, ballot };
-  return kind === "accept" && isOutcome(outcome) ? { kind, founding, ballot, outcome } : undefined;
+  if (kind === "prepare") return { kind, attempt, ballot };
+  return kind === "accept" && isOutcome(outcome) ? { kind, attempt, ballot, outcome } : undefined;
 }
 
 /** Returns undefined if `value` is no answer. */

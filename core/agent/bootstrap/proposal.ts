@@ -72,7 +72,7 @@ export class Proposal {
     this.#options = options;
     this.#inquiry = new QuorumRequest(
       options,
-      ballot.round === 0 ? { kind: "enrol", founding: attempt } : { kind: "prepare", founding: attempt, ballot },
+      ballot.round === 0 ? { kind: "enrol", attempt } : { kind: "prepare", attempt, ballot },
     );
   }
 
@@ -84,7 +84,7 @@ export class Proposal {
       const outcome = ballot.round === 0 ? enrolled(round) : promised(round);
       if (typeof outcome !== "string") return outcome;
       this.#outcome = outcome;
-      this.#inquiry = new QuorumRequest(this.#options, { kind: "accept", founding: attempt, ballot, outcome });
+      this.#inquiry = new QuorumRequest(this.#options, { kind: "accept", attempt, ballot, outcome });
     }
     return accepted(await this.#inquiry.round(), this.#outcome);
   }

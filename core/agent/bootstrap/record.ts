@@ -1,5 +1,5 @@
 /**
- * The promises of a server that takes part in bootstrap attempts, in the file `raft/founding` of
+ * The promises of a server that takes part in bootstrap attempts, in the file `raft/bootstrap` of
  * the data directory:
  *
  *   CRC-32 of the rest, big-endian │ CBOR of the record
@@ -27,7 +27,7 @@ import {
 
 export interface Enrolment {
   /** The attempt. Existing data directories have it under this key. */
-  readonly founding: Attempt;
+  readonly attempt: Attempt;
   /** The server accepts no lower ballot. The first one is the initiator's, of round 0. */
   readonly promised: Ballot;
   readonly accepted: Accepted | undefined;
@@ -51,7 +51,7 @@ export interface BootstrapRecord {
 export const emptyRecord: BootstrapRecord = { highest: 0, claimed: [], enrolment: undefined };
 
 /** Existing data directories have the record under this name. */
-export const recordName = "raft/founding";
+export const recordName = "raft/bootstrap";
 const checksumBytes = 4;
 /** The longest record. 255 servers take about 80 kB. */
 const recordBytesMax = 1024 * 1024;
@@ -73,11 +73,11 @@ export function decodeRecord(file: Bytes): BootstrapRecord | undefined {
   const [highest, claimed] = [readNumber(rawHighest), checkedIds(rawClaimed, serversMax)];
   if (highest === undefined || claimed === undefined) return undefined;
   if (rawEnrolment === undefined) return { highest, claimed, enrolment: undefined };
-  const { founding: rawAttempt, promised: rawPromised, accepted: rawAccepted } = fieldsOf(rawEnrolment);
-  const [founding, promised, accepted] = [readAttempt(rawAttempt), readBallot(rawPromised), readAccepted(rawAccepted)];
-  if (founding === undefined || promised === undefined) return undefined;
+  const { attempt: rawAttempt, promised: rawPromised, accepted: rawAccepted } = fieldsOf(rawEnrolment);
+  const [attempt, promised, accepted] = [readAttempt(rawAttempt), readBallot(rawPromised), readAccepted(rawAccepted)];
+  if (attempt === undefined || promised === undefined) return undefined;
   if (rawAccepted !== undefined && accepted === undefined) return undefined;
-  return { highest, claimed, enrolment: { founding, promised, accepted } };
+  return { highest, claimed, enrolment: { attempt, promised, accepted } };
 }
 
 export interface RecordStore {

@@ -167,7 +167,7 @@ const heartbeatsMissedMax = 10;
  * disk first. After `membershipTimeout` the others do not wait any longer, and the next poll uses
  * the answer.
  */
-const belongingTimeout: Millis = 30_000;
+const claimTimeout: Millis = 30_000;
 const membershipTimeout: Millis = 2000;
 /** How often dead servers are removed. */
 const cleanupInterval: Millis = 10_000;
@@ -183,11 +183,11 @@ export interface AutopilotOptions {
   readonly members: Pick<Members, "forceLeave">;
   readonly identities: { servers(): readonly Member[] };
   readonly peers: Pick<Peers, "isConnected" | "isLeaving">;
-  /** Sends the request `belonging`, which core/agent/server/peer-requests.ts describes. */
+  /** Sends the request `claim`, which core/agent/server/peer-requests.ts describes. */
   readonly requests: {
     ask(
       to: NodeId,
-      request: { readonly kind: "belonging"; readonly servers: readonly NodeId[]; readonly lastIndex: LogIndex },
+      request: { readonly kind: "claim"; readonly servers: readonly NodeId[]; readonly lastIndex: LogIndex },
       timeout: Millis,
     ): Promise<unknown>;
   };
@@ -412,7 +412,7 @@ export class Autopilot {
     const { requests, raft, logger } = this.#options;
     const ours = raft.servers().map((server) => server.id);
     try {
-      const answer = await requests.ask(id, { kind: "belonging", servers: ours, lastIndex: raft.lastIndex }, belongingTimeout);
+      const answer = await requests.ask(id, { kind: "claim", servers: ours, lastIndex: raft.lastIndex }, claimTimeout);
       return Array.isArray(answer) ? answer.map(String) : [];
     } catch (error) {
       logger.log("debug", "failed to ask a new server for its cluster", { id, error: messageOf(error) });

@@ -142,7 +142,7 @@ export class Leader {
   #barrier(): BarrierCommand {
     const { config, currentConfig, raft, clock } = this.#options;
     const leader = { node: config.nodeName, term: raft.lastTerm };
-    return { kind: "barrier", office: { leader, time: clock.wall(), retention: currentConfig().retention } };
+    return { kind: "barrier", leadership: { leader, time: clock.wall(), retention: currentConfig().retention } };
   }
 
   /** Called after a reload. Tells all servers if they are to keep more or less history. */

@@ -1,8 +1,6 @@
 /**
  * The JSON in which Consul's agents keep their registrations. We write the same, so that either
  * program starts on the directory of the other. Readers throw if the content is wrong.
- *
- * Up to data format 3 we wrote our own definitions. Readers take those, too, and mark them.
  */
 import type { CheckRecord } from "../../catalog/model/records.ts";
 import { Fields } from "../../codec/fields.ts";
@@ -23,11 +21,10 @@ import type { EpochMillis } from "../../types/ids.ts";
 import { isObject, type Json, type JsonObject, withoutEmpty } from "../../types/json.ts";
 import { serviceFields } from "./definition.ts";
 
-/** The content of one file. `isOutdated` is true if an earlier release of ours wrote it. */
+/** The content of one file. */
 export interface FileContent<Item> {
   readonly id: string;
   readonly item: Item;
-  readonly isOutdated?: true;
 }
 
 /** Consul has the same structs in these files and on the wire, so the wire's codecs serve both. */
@@ -51,10 +48,6 @@ export function serviceFile(definition: ServiceDefinition): JsonObject {
 }
 
 export function readServiceFile({ Service: given, ...others }: JsonObject): FileContent<ServiceDefinition> {
-  if (isObject(given) && typeof given["name"] === "string") {
-    const item = serviceDefinition(given);
-    return { id: item.id, item, isOutdated: true };
-  }
   const { service: name, ports = [], createIndex: _create, modifyIndex: _modify, ...fields } = decodeService(localFields(given));
   if (name === "") throw new Malformed("the service has no name");
   const file = asFields(others);
@@ -122,8 +115,6 @@ export function checkFile(definition: CheckDefinition, record: CheckRecord): Jso
 }
 
 export function readCheckFile({ Check: given, ...others }: JsonObject): FileContent<CheckDefinition> {
-  if (isObject(given) && typeof given["id"] === "string")
-    return { id: given["id"], item: checkDefinition(given), isOutdated: true };
   const { checkId: id, name, notes, serviceId } = decodeCheck(localFields(given));
   if (id === "") throw new Malformed("the check has no ID");
   const file = asFields(others);
@@ -145,8 +136,7 @@ export function readCheckFile({ Check: given, ...others }: JsonObject): FileCont
 export interface KeptTtlState {
   readonly status: "passing" | "warning" | "critical";
   readonly output: string;
-  /** Our earlier releases kept the time of the update, and Consul keeps that of its end. */
-  expires(ttl: number): EpochMillis;
+  readonly expires: EpochMillis;
 }
 
 export function ttlStateFile(checkId: string, status: string, output: string, expires: EpochMillis): JsonObject {
@@ -157,8 +147,7 @@ export function readTtlStateFile(content: JsonObject): FileContent<KeptTtlState>
   const file = asFields(content);
   const status = file.text("Status");
   if (status !== "passing" && status !== "warning" && status !== "critical") throw new Malformed("its Status is unknown");
-  const [savedAt, end] = [file.float("SavedAt"), file.float("Expires") * 1000];
-  return { id: file.text("CheckID"), item: { status, output: file.text("Output"), expires: (ttl) => end || savedAt + ttl } };
+  return { id: file.text("CheckID"), item: { status, output: file.text("Output"), expires: file.float("Expires") * 1000 } };
 }
 
 /** The central defaults of the service `name`, as the proxy `id` got them last. */
@@ -175,7 +164,6 @@ export function defaultsFile({ id, name, config }: PersistedDefaults): JsonObjec
 
 export function readDefaultsFile({ Defaults: given, ...others }: JsonObject): FileContent<PersistedDefaults> {
   if (!isObject(given)) throw new Malformed("it has no Defaults");
-  if (typeof given["id"] === "string") return { id: given["id"], item: given as unknown as PersistedDefaults, isOutdated: true };
   const file = asFields(others);
   // In Consul 1.8, `UpstreamConfigs` is a map that only older agents read.
   const { UpstreamConfigs: upstreams = null } = given;

@@ -35,8 +35,7 @@ export interface Persisted {
   /** Forgets them for undefined. Logs a failure, and never rejects. */
   saveDefaults(id: string, defaults: PersistedDefaults | undefined): Promise<void>;
   services(): Promise<readonly ServiceDefinition[]>;
-  /** `recordOf` makes the record for a file that is converted. */
-  checks(recordOf: (definition: CheckDefinition) => CheckRecord): Promise<readonly CheckDefinition[]>;
+  checks(): Promise<readonly CheckDefinition[]>;
   /** By the ID of the check. */
   ttlStates(): Promise<ReadonlyMap<string, KeptTtlState>>;
   saveService(definition: ServiceDefinition, id: string): Promise<void>;
@@ -62,13 +61,13 @@ export function createPersisted(options: PersistedOptions): Persisted {
   const checks = new Folder(options, "checks");
   const states = new Folder(options, "checks/state");
   return {
-    defaults: async () => [...(await configs.readAll(readDefaultsFile, defaultsFile)).values()],
+    defaults: async () => [...(await configs.readAll(readDefaultsFile)).values()],
     saveDefaults: (id, defaults) =>
       (defaults === undefined ? configs.delete(id) : configs.put(id, defaultsFile(defaults))).catch((error: unknown) =>
         logger.log("error", "failed persisting the defaults of a service", { service: id, error: messageOf(error) }),
       ),
-    services: async () => [...(await services.readAll(readServiceFile, serviceFile)).values()],
-    checks: async (recordOf) => [...(await checks.readAll(readCheckFile, (check) => checkFile(check, recordOf(check)))).values()],
+    services: async () => [...(await services.readAll(readServiceFile)).values()],
+    checks: async () => [...(await checks.readAll(readCheckFile)).values()],
     ttlStates: () => states.readAll(readTtlStateFile),
     saveService: (definition, id) => services.put(id, serviceFile({ ...definition, id })),
     forgetService: (id) => services.delete(id),
@@ -127,11 +126,8 @@ class Folder {
     this.#names?.delete(name);
   }
 
-  /** Returns the items by ID. Renames files, and converts outdated ones with `write`. */
-  async readAll<Item>(
-    read: (content: JsonObject) => FileContent<Item>,
-    write?: (item: Item) => JsonObject,
-  ): Promise<ReadonlyMap<string, Item>> {
+  /** Returns the items by ID. Renames the files that are named by SHA-256. */
+  async readAll<Item>(read: (content: JsonObject) => FileContent<Item>): Promise<ReadonlyMap<string, Item>> {
     const { files, logger, clock } = this.#options;
     const turns = new Turns(clock);
     const items = new Map<string, Item>();
@@ -146,12 +142,11 @@ class Folder {
       if (turns.over) await turns.next();
       const bytes = await files.get(name);
       try {
-        const { id, item, isOutdated } = read(parse(bytes));
+        const { id, item } = read(parse(bytes));
         const isFirst = !items.has(id);
         if (isFirst) items.set(id, item);
         if (name !== this.#nameOf(id)) this.#misnamed.set(id, name);
-        const converted = isOutdated && write ? utf8(JSON.stringify(write(item))) : undefined;
-        await this.#convert(id, isFirst ? (converted ?? (this.#misnamed.has(id) ? bytes : undefined)) : undefined);
+        await this.#rename(id, isFirst && this.#misnamed.has(id) ? bytes : undefined);
       } catch (error) {
         const details = { file: name, error: messageOf(error) };
         logger.log("error", "Failed decoding a persisted registration; it is left where it is and not loaded", details);
@@ -161,7 +156,7 @@ class Folder {
   }
 
   /** Never rejects, because an agent with a full disk must still start. */
-  async #convert(id: string, content: Bytes | undefined): Promise<void> {
+  async #rename(id: string, content: Bytes | undefined): Promise<void> {
     const { logger } = this.#options;
     try {
       if (content !== undefined) await this.#put(this.#nameOf(id), content);

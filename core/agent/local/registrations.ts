@@ -426,7 +426,7 @@ export class Registrations implements LocalApi {
     return this.#commits.alone(async (files) => {
       const { persisted } = this.#options;
       for (const definition of (await persisted?.services()) ?? []) this.#loadKeptService(files, definition);
-      const checks = (await persisted?.checks((check) => this.#recordOf(check))) ?? [];
+      const checks = (await persisted?.checks()) ?? [];
       const ttlStates = (await persisted?.ttlStates()) ?? [];
       const kept = new Map(this.#state.services);
       const obsolete = this.#applyFiles(this.#acceptFiles(""));
@@ -600,7 +600,7 @@ export class Registrations implements LocalApi {
 
   #loadTtlState(checkId: string, { status, output, expires }: KeptTtlState): void {
     const ttl = this.#runner?.definitionOf(checkId)?.ttl ?? 0;
-    if (ttl > 0 && this.#options.clock.wall() < expires(ttl)) this.#runner?.updateTtl(checkId, status, output);
+    if (ttl > 0 && this.#options.clock.wall() < expires) this.#runner?.updateTtl(checkId, status, output);
   }
 
   /** Starts a check registered through the API, with the status of `earlier` until it has run. */

@@ -2,7 +2,7 @@
  * The requests between the servers of a cluster over core/peers, and their format, CBOR.
  *
  *   follower ──write, writePiece, readIndex, renewSession──► leader          answered by store.ts
- *   leader   ──belonging───────────────────────────────────► a new server    before it is added (core/agent/leader/autopilot.ts)
+ *   leader   ──claim───────────────────────────────────────► a new server    before it is added (core/agent/leader/autopilot.ts)
  *   initiator ─bootstrap───────────────────────────────────► the others      core/agent/bootstrap
  *
  * Clients wait for the first four, thousands of times a second. So these use the connection that is
@@ -41,12 +41,9 @@ export type ServerRequest =
    * cluster's servers. If the server was free, the answer is empty, and the server now belongs to
    * the cluster that asks. `lastIndex` is the end of the leader's log.
    */
-  | { readonly kind: "belonging"; readonly servers: readonly NodeId[]; readonly lastIndex?: LogIndex }
-  /**
-   * A message with which servers bootstrap a cluster. Only core/agent/bootstrap understands it.
-   * Servers of earlier releases know the kind by this name.
-   */
-  | { readonly kind: "founding"; readonly message: unknown };
+  | { readonly kind: "claim"; readonly servers: readonly NodeId[]; readonly lastIndex?: LogIndex }
+  /** A message with which servers bootstrap a cluster. Only core/agent/bootstrap reads it. */
+  | { readonly kind: "bootstrap"; readonly message: unknown };
 
 /** Twice the length of a UUID, which is enough for a session's ID. */
 const sessionIdLengthMax = 128;
@@ -74,13 +71,13 @@ export function decodeRequest(bytes: Bytes): ServerRequest | undefined {
       return typeof consistent === "boolean" ? { kind, consistent } : undefined;
     case "renewSession":
       return typeof id === "string" && id.length <= sessionIdLengthMax ? { kind, id } : undefined;
-    case "belonging": {
+    case "claim": {
       const servers = checkedIds(fields["servers"], serversMax);
       const lastIndex = checkedInteger(fields["lastIndex"]);
       if (servers === undefined || servers.length === 0) return undefined;
       return lastIndex === undefined ? { kind, servers } : { kind, servers, lastIndex };
     }
-    case "founding":
+    case "bootstrap":
       return { kind, message };
     default:
       return undefined;

@@ -270,11 +270,11 @@ export class Server implements Role {
       case "readIndex":
       case "renewSession":
         return encode(await store.serve(request, from));
-      case "belonging":
+      case "claim":
         return encode(
           raft.hasData ? raft.clusterFor(request.lastIndex ?? Number.POSITIVE_INFINITY) : await bootstrap.claim(request.servers),
         );
-      case "founding":
+      case "bootstrap":
         return encode(await bootstrap.answer(from, request.message));
       default:
         return unreachable(request);

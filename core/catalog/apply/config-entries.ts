@@ -57,8 +57,8 @@ export function findEntry(tables: Tables, kind: string, name: string): ConfigEnt
   return kind === intentionsKind ? intentionsEntry(tables, name) : tables.configEntries.get(foldedKey(kind, name));
 }
 
-function afterChange(tables: Tables, index: LogIndex, change: EntryChange, { isCopy, triesTcp }: EntryCommand): void {
-  if (!isCopy) checkEntries(tables, change, triesTcp);
+function afterChange(tables: Tables, index: LogIndex, change: EntryChange, { isCopy }: EntryCommand): void {
+  if (!isCopy) checkEntries(tables, change);
   if ((change.before ?? change.after)?.Kind === intentionsKind) return;
   tables.bump(topics.configEntries, index);
   for (const entry of [change.before, change.after]) {

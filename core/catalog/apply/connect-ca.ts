@@ -1,20 +1,26 @@
-/** The servers' own certificate authority: one record, whose key no query can read. */
-import { defaultCaConfiguration } from "../../connect/ca-settings.ts";
 import { trustDomainFor } from "../../connect/spiffe.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import type { CaFields, CaRecord, EarlyCaFields } from "../model/ca-records.ts";
+import type { CaFields, CaRecord } from "../model/ca-records.ts";
 import { successorOf, underTopic } from "../tables/plain-table.ts";
 import type { Answers, Evaluation } from "../model/queries.ts";
-import type { Indexed } from "../model/records.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 
 export const rootName = "Consul CA Primary Cert";
 
 /** False if there is one already. Of several servers that try at once, the first wins. */
-export function createCa(tables: Tables, index: LogIndex, fields: EarlyCaFields): boolean {
+export function createCa(tables: Tables, index: LogIndex, fields: CaFields): boolean {
   if (tables.ca.size > 0) return false;
-  tables.ca.put(completeCa({ ...fields, createIndex: index, modifyIndex: index }));
+  const { root, key, intermediate, retired, configuration } = fields;
+  const indexes = { createIndex: index, modifyIndex: index };
+  tables.ca.put({
+    root: { ...indexes, ...root },
+    key,
+    intermediate,
+    retired,
+    configuration: { ...indexes, ...configuration },
+    ...indexes,
+  });
   tables.bump(topics.ca, index);
   return true;
 }
@@ -30,21 +36,6 @@ export function replaceCa(tables: Tables, index: LogIndex, fields: CaFields, exp
   tables.ca.put(after);
   tables.bump(topics.ca, index);
   return true;
-}
-
-/** Fills in the fields that data format 1 lacks. */
-export function completeCa(given: EarlyCaFields & Indexed): CaRecord {
-  const { root, key, intermediate = "", retired = [], configuration = defaultCaConfiguration } = given;
-  const indexes = { createIndex: given.createIndex, modifyIndex: given.modifyIndex };
-  const unread = { serial: "0", notBefore: 0, notAfter: 0, keyKind: { type: "ec", bits: 256 } };
-  return {
-    root: { name: rootName, intermediates: [], ...unread, ...indexes, ...root },
-    key,
-    intermediate,
-    retired,
-    configuration: { ...indexes, ...configuration },
-    ...indexes,
-  };
 }
 
 export function caRoots(tables: Tables): Evaluation<Answers["caRoots"]> {

@@ -20,12 +20,13 @@ export interface EntryChange {
 }
 
 /** Call this when the table has the change already. Throws `CommandRejected`. */
-export function checkEntries(tables: Tables, change: EntryChange, triesTcp = false): void {
+export function checkEntries(tables: Tables, change: EntryChange): void {
   const find = entryFinder(tables);
   try {
     checkWith(tables, change, find);
   } catch (error) {
-    if (!triesTcp || !(error instanceof CommandRejected)) throw error;
+    if (!(error instanceof CommandRejected)) throw error;
+    // As in Consul, the change also passes if it does with service-defaults that mean tcp.
     try {
       checkWith(tables, change, withTcpDefault(find));
     } catch (second) {

@@ -32,8 +32,6 @@ export function growsState(tables: Tables, rows: Rows, command: Command): boolea
       return isLarger({ entry: command.entry }, findEntry(tables, command.entry.Kind, command.entry.Name));
     case "intentionPut":
       return isLarger(command.intention, rows.intention(command.intention.id));
-    case "intentionsReplace":
-      return command.intentions.length > 0;
     // An operator must be able to take permissions away, and that can make a policy longer.
     case "aclPut":
       return tables.acl[command.table].held(command.record as never) === undefined;

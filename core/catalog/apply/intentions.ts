@@ -10,7 +10,6 @@ import {
   intentionText,
   type Side,
   sameEnd,
-  sameEnds,
 } from "../../connect/intentions.ts";
 import { intentionsSizeFaults, tooManySources } from "../../connect/entry-rules.ts";
 import {
@@ -34,7 +33,6 @@ import { foldedKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { idKey } from "../model/uuid.ts";
 import { topics } from "../tables/watch.ts";
-import { foldedName } from "../../types/names.ts";
 
 export function findIntention(tables: Tables, id: string): IntentionRecord | undefined {
   return tables.intentions.by("id", idKey(id))[0];
@@ -102,7 +100,7 @@ export function entryWith(tables: Tables, intention: Intention): IntentionsEntry
 
 /** Returns the ID. */
 export function putIntention(tables: Tables, index: LogIndex, { mode, intention }: ConnectCommandOf<"intentionPut">): string {
-  const before = mode === "upsert" ? intentionBetween(tables, intention) : findIntention(tables, intention.id);
+  const before = findIntention(tables, intention.id);
   if (mode === "update" && before === undefined) throw new CommandRejected(nonExistent("intention", intention.id));
   if (mode !== "copy")
     for (const { destination } of [intention, before ?? intention])
@@ -123,31 +121,6 @@ export function deleteIntention(tables: Tables, index: LogIndex, row: IntentionR
   if (row === undefined) return false;
   exchange(tables, index, row, undefined);
   noteRemoval(tables, index, row.destination);
-  return true;
-}
-
-/** Applies a command of data formats 2 and 3. False if the entry has another index. */
-export function replaceIntentions(tables: Tables, index: LogIndex, command: ConnectCommandOf<"intentionsReplace">): boolean {
-  const { destination } = command;
-  const before = intentionsAt(tables, "destination", destination);
-  if (command.index !== undefined && command.index !== entryIndexes(before).modifyIndex) return false;
-  // A copy from Consul may have more rows than one entry of the log may delete.
-  checkRoom(tables, destination);
-  const wanted = new Map<string, Intention>();
-  for (const given of command.intentions) {
-    const intention = { ...given, destination };
-    const key = foldedName(intentionKey(intention));
-    if (wanted.has(key)) throw new CommandRejected(`Sources defines ${goQuote(given.source.name)} more than once`);
-    wanted.set(key, intention);
-  }
-  const gone = before.filter((row) => {
-    const successor = wanted.get(foldedName(intentionKey(row)));
-    return successor === undefined || !sameEnds(row, successor);
-  });
-  for (const row of gone) exchange(tables, index, row, undefined);
-  for (const intention of wanted.values()) write(tables, index, intentionBetween(tables, intention), intention);
-  checkRoom(tables, destination);
-  if (gone.length > 0) noteRemoval(tables, index, destination);
   return true;
 }
 

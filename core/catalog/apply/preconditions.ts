@@ -60,9 +60,11 @@ export class RecordingRows implements Rows {
 }
 
 export function preconditionsHold(command: Command, rows: Rows): boolean {
-  const { premises } = command;
-  if (premises === "own") return command.kind === "register" && replacesOnlyOwn(command, rows);
-  return premises === undefined || premises.every(([lookUp, node, id, names]) => namesOf(rows[lookUp](node, id)) === names);
+  const { preconditions } = command;
+  if (preconditions === "own") return command.kind === "register" && replacesOnlyOwn(command, rows);
+  return (
+    preconditions === undefined || preconditions.every(([lookUp, node, id, names]) => namesOf(rows[lookUp](node, id)) === names)
+  );
 }
 
 /** Whether each row that a registration replaces has the node and service name that it gives. */

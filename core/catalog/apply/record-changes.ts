@@ -52,16 +52,16 @@ function keepVersion(tables: Tables, { before, after }: Effect<"key">, versionsM
 }
 
 /** Notes the leader, and how much history it wants to be kept. */
-export function recordLeader(tables: Tables, { office }: BarrierCommand): void {
-  if (office === undefined) return;
+export function recordLeader(tables: Tables, { leadership }: BarrierCommand): void {
+  if (leadership === undefined) return;
   const { changes } = tables;
-  const hasNewLimits = !sameData(changes.retention, office.retention);
-  changes.retention = office.retention;
+  const hasNewLimits = !sameData(changes.retention, leadership.retention);
+  changes.retention = leadership.retention;
   if (hasNewLimits) purgeHistory(tables);
-  if (changes.leader?.term === office.leader.term) return;
-  tables.now = office.time;
-  tables.note({ kind: "leader", before: changes.leader, after: office.leader });
-  changes.leader = office.leader;
+  if (changes.leader?.term === leadership.leader.term) return;
+  tables.now = leadership.time;
+  tables.note({ kind: "leader", before: changes.leader, after: leadership.leader });
+  changes.leader = leadership.leader;
 }
 
 /**

@@ -18,7 +18,6 @@ export interface CaRoot {
   /** The lowest 64 bits, in decimal digits. */
   readonly serial: string;
   readonly notBefore: EpochMillis;
-  /** 0 in a root of data format 1, until the leader has read its certificate. */
   readonly notAfter: EpochMillis;
   readonly keyKind: { readonly type: string; readonly bits: number };
 }
@@ -40,12 +39,6 @@ export interface CaFields {
   /** The oldest is first. */
   readonly retired: readonly RetiredRoot[];
   readonly configuration: CaConfiguration;
-}
-
-/** Logs and snapshots of data format 1 have only the required fields. */
-export interface EarlyCaFields extends Partial<Omit<CaFields, "root">> {
-  readonly root: Pick<CaRoot, "id" | "keyId" | "clusterId" | "cert">;
-  readonly key: string;
 }
 
 export interface CaRecord extends CaFields, Indexed {

@@ -36,9 +36,8 @@ export const commandDepthMax = 64;
 
 /**
  * A command whose preconditions no longer hold is `rejected` as outdated. The ACL layer sets them.
- * Their key is `premises`, because existing Raft logs have it.
  */
-export type Command = BareCommand & { readonly premises?: Preconditions };
+export type Command = BareCommand & { readonly preconditions?: Preconditions };
 
 type BareCommand =
   | RegisterCommand
@@ -73,8 +72,7 @@ type BareCommand =
 export interface BarrierCommand {
   readonly kind: "barrier";
   /** The leader names itself here, for the stream of changes. */
-  // Existing Raft logs have the new leader under this key.
-  readonly office?: { readonly leader: Leader; readonly time: LeaderTime; readonly retention: Retention };
+  readonly leadership?: { readonly leader: Leader; readonly time: LeaderTime; readonly retention: Retention };
 }
 
 /** Changes the records of join codes. */

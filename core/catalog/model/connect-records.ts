@@ -7,7 +7,7 @@ import type { ServiceConfig, ServiceConfigRequest } from "../../connect/service-
 import { AgentError } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
-import type { CaFields, CaRootRecord, EarlyCaFields } from "./ca-records.ts";
+import type { CaFields, CaRootRecord } from "./ca-records.ts";
 import type { CheckedInstance, Indexed } from "./records.ts";
 
 /** Absent texts are "". */
@@ -69,11 +69,6 @@ interface EntryTerms {
   readonly index?: LogIndex;
   /** Replication skips the checks across entries, because the primary datacenter has made them. */
   readonly isCopy?: true;
-  /**
-   * The change also passes if it does with service-defaults that mean tcp, as in Consul. The leader
-   * sets this, because earlier releases refuse such a change, and their logs must replay alike.
-   */
-  readonly triesTcp?: true;
 }
 
 export interface IntentionRecord extends Intention, Indexed {}
@@ -83,18 +78,11 @@ export type ConnectCommand =
   | { readonly kind: "preparedQueryDelete"; readonly id: string }
   | ({ readonly kind: "configEntryPut"; readonly entry: ConfigEntry } & EntryTerms)
   | ({ readonly kind: "configEntryDelete"; readonly entryKind: EntryKind; readonly name: string } & EntryTerms)
-  /** "upsert" writes by names, and had an ID up to data format 3. "copy" replicates Consul 1.8. */
+  /** "upsert" writes by names, without an ID. "copy" replicates Consul 1.8. */
   | { readonly kind: "intentionPut"; readonly mode: "create" | "update" | "upsert" | "copy"; readonly intention: Intention }
   | { readonly kind: "intentionDelete"; readonly id: string }
   | ({ readonly kind: "intentionDeleteBetween" } & Ends)
-  /** Only logs up to data format 3 have this, in place of an entry of `service-intentions`. */
-  | {
-      readonly kind: "intentionsReplace";
-      readonly destination: IntentionEnd;
-      readonly intentions: readonly Intention[];
-      readonly index?: LogIndex;
-    }
-  | ({ readonly kind: "caCreate" } & EarlyCaFields)
+  | ({ readonly kind: "caCreate" } & CaFields)
   /** `index` is the ModifyIndex that the record must have. */
   | { readonly kind: "caReplace"; readonly ca: CaFields; readonly index: LogIndex };
 

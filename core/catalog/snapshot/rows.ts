@@ -17,7 +17,6 @@ import { sameData } from "../../types/same.ts";
 import { conflictOf } from "../apply/acl.ts";
 import type { AclRow } from "../model/acl-records.ts";
 import type { CaRecord } from "../model/ca-records.ts";
-import { completeCa } from "../apply/connect-ca.ts";
 import { findIntention } from "../apply/intentions.ts";
 import { conflictOfQuery } from "../apply/prepared-queries.ts";
 import { serviceQueryFrom } from "../model/prepared-query-fields.ts";
@@ -172,9 +171,11 @@ const intention: Shape = {
 
 /** A certificate may begin before 1970. */
 const date: Test = (value) => typeof value === "number" && time(Math.abs(value));
-const earlyRoot: Shape = { id: text, keyId: text, clusterId: text, cert: text };
 const caRoot = shaped({
-  ...earlyRoot,
+  id: text,
+  keyId: text,
+  clusterId: text,
+  cert: text,
   ...indexed,
   name: text,
   intermediates: texts,
@@ -183,12 +184,14 @@ const caRoot = shaped({
   notAfter: date,
   keyKind: shaped({ type: text, bits: whole }),
 });
-const wholeCa = shaped({
+const ca: Shape = {
+  ...indexed,
+  key: text,
   root: caRoot,
   intermediate: text,
   retired: listOf(shaped({ root: caRoot, trustedUntil: date })),
   configuration: shaped({ provider: text, config: object, state: textMap, isForced: flag, ...indexed }),
-});
+};
 
 /** For each table whose rows are objects, the type of each field. */
 const objects: Readonly<Record<string, Shape>> = {
@@ -208,7 +211,7 @@ const objects: Readonly<Record<string, Shape>> = {
   coordinates: coordinate,
   historyRules: { prefix: text, isEnabled: flag },
   autopilot: { ...autopilot, ...indexed },
-  ca: { root: shaped(earlyRoot), key: text, ...indexed },
+  ca,
   preparedQueries: { ...preparedQuery, ...indexed },
   configEntries: { entry: isStoredEntry, ...indexed },
   intentions: { ...described, ...intention },
@@ -295,10 +298,8 @@ function referenceFault(table: string, row: unknown, tables: Tables): string | u
         ? undefined
         : "names a service that is not there";
     }
-    case "ca": {
-      const ca = completeCa(row as CaRecord);
-      return wholeCa(ca) ? refused(configurationFault(ca.configuration)) : "is malformed";
-    }
+    case "ca":
+      return refused(configurationFault((row as CaRecord).configuration));
     case "kv": {
       const session = (row as readonly (string | undefined)[])[4];
       return session === undefined || tables.sessions.get(idKey(session)) !== undefined

@@ -23,8 +23,6 @@ import { aclTableNames, putAclRecord } from "../tables/acl-tables.ts";
 import type { ChangeLogHead } from "../tables/change-log.ts";
 import type { LoggedChange } from "../tables/change-queue.ts";
 import type { Effect, HistoryRule } from "../model/changes.ts";
-import type { CaRecord } from "../model/ca-records.ts";
-import { completeCa } from "../apply/connect-ca.ts";
 import { isEnabledBy, longestFirst } from "../tables/kv-history.ts";
 import type { CheckRecord, KvRecord, ServiceRecord, SessionRecord } from "../model/records.ts";
 import { checksOf } from "../apply/sessions.ts";
@@ -103,7 +101,7 @@ type ChangeRow = readonly [
   kind: string,
   before: unknown,
   after: unknown,
-  /** Absent in data format 2, so the values that it kept of all keys are dropped. */
+  /** Only the changes of keys have this. */
   hasValues?: boolean,
 ];
 
@@ -259,7 +257,6 @@ export class SnapshotReader {
   /** Index of the last tombstone. Infinity once one was older than the one before it. */
   #buriedAt: LogIndex = 0;
   #hasChanges = false;
-  #hasHistoryByDefault = false;
   #ended = false;
 
   /**
@@ -314,9 +311,6 @@ export class SnapshotReader {
     this.#tables.restoreIndexes(this.#kvIndex, this.#indexes);
     this.#tables.lastIndex = this.#lastIndex;
     if (!this.#hasChanges) this.#tables.changes.beginAt(this.#lastIndex);
-    // Data format 2 kept a history of all keys, and has no rules.
-    const { history } = this.#tables;
-    if (history.rules.length === 0 && !this.#hasHistoryByDefault) history.purge(() => 0);
     return { tables: this.#tables, lastIndex: this.#lastIndex, offset: this.#offset };
   }
 
@@ -405,7 +399,6 @@ export class SnapshotReader {
       case "changeLog":
         this.#hasChanges = this.#trusted;
         if (this.#trusted) tables.changes.restoreHead(value[0] as ChangeLogHead);
-        this.#hasHistoryByDefault = tables.changes.retention.isOnByDefault === true;
         return;
       case "changes":
         if (this.#trusted)
@@ -414,9 +407,6 @@ export class SnapshotReader {
       case "restoring":
         // The frame's bytes may be reused, and these rows are the only ones that would keep them.
         for (const [id, bytes] of value as RestoringRow[]) this.#restoring.push([id, bytes.slice()]);
-        return;
-      case "ca":
-        for (const row of value as CaRecord[]) tables.ca.put(completeCa(row));
         return;
       default: {
         const name = plainTables.find((plain) => plain === table);

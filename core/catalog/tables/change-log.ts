@@ -90,8 +90,7 @@ export class ChangeLog {
    * generation here, and the garbage collector would have to copy one for each write.
    *
    * Values count even if they are not kept. So a page of changes stays within its size when current
-   * values are filled in, and servers of data format 2, which keep all values, forget the same
-   * changes.
+   * values are filled in.
    */
   add(index: LogIndex, position: number, time: LeaderTime, effect: Effect, keepsValues: boolean, sharedKey?: string): void {
     const { changesMax, changesBytesMax } = this.retention;

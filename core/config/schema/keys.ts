@@ -473,7 +473,6 @@ const ownRows: readonly Row[] = [
   ["kv_history.max_versions", "int", defaultRetention.versionsMax, "yes", "built"],
   ["kv_history.prefixes[].max_versions", "int", none, "yes", "built"],
   ["kv_history.prefixes[].prefix", "string", none, "yes", "built"],
-  ["read_threads", "int", 0, "no", "unsupported"],
   ["snapshot_copy", "bool", false, "no", "built", "snapshot-copy"],
   ["restore", "string", "", "no", "built", "restore"],
   ["restore_partial", "bool", false, "no", "built", "restore-partial"],

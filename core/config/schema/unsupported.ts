@@ -73,7 +73,6 @@ export const gaps: readonly Gap[] = [
     missing: "has no effect; this agent keeps its log in a format of its own, with checksums",
   },
   { keys: ["raft_prevote_disabled"], missing: "has no effect; servers always use pre-vote" },
-  { keys: ["read_threads"], missing: "has no effect; to answer more reads, add servers with read_replica = true" },
   { keys: ["experiments", "feature_gates"], missing: "Consul's experiments are left out" },
   {
     keys: ["limits.request_limits.mode"],

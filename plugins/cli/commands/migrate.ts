@@ -153,9 +153,7 @@ ${moveRules}`,
     const verified = await orFail("Error verifying snapshot", verifySnapshot(context, content));
     const { meta } = verified;
     if (meta.release === undefined)
-      throw new CommandError(
-        "This snapshot was saved by Consul, or by an earlier release of Proconsul. It lacks what was written since. Save a new one",
-      );
+      throw new CommandError("This snapshot was saved by Consul. It lacks what was written since. Save a new one");
     warnOfLaterEntries(context, verified);
     const fill = (folder: string) => writeForConsul(context, folder, content, meta);
     const code = await move(call, { to: "Consul", snapshot: { content, meta }, fill });

@@ -154,8 +154,7 @@ export async function readSnapshotFile(context: CliContext, file: string): Promi
 export async function verifySnapshot({ crypto, compression }: CliContext, file: Bytes): Promise<CheckedSnapshot> {
   const archive = archiveIn(file, compression);
   const verified = await verifyArchive(crypto, archive);
-  const isOfEarlierRelease = verified.summary === undefined && verified.refusal === undefined;
-  const isOurs = isOfEarlierRelease || verified.meta.release !== undefined;
+  const isOurs = verified.meta.release !== undefined;
   return { meta: verified.meta, laterEntries: isOurs ? await checkRows(crypto, archive, verified) : [] };
 }
 

@@ -29,7 +29,7 @@ import {
   type Timer,
 } from "../../../core/plugin/mod.ts";
 import type { CaProvider } from "./provider.ts";
-import { newCa, newAuthorityNames, pruned, rootOf, succeeding } from "./roots.ts";
+import { newCa, newAuthorityNames, pruned, succeeding } from "./roots.ts";
 import { signIntermediateCall } from "./rpc.ts";
 
 const tidyInterval: Millis = 3_600_000;
@@ -78,7 +78,7 @@ export class CaRoutine implements LeaderRoutine {
     const { catalog, clock, provider, logger } = this.#options;
     const { ca } = catalog;
     if (!this.#isLeading || ca === undefined) return;
-    if (ca.retired.length === 0 && ca.root.notAfter !== 0 && !this.#isPromoted(ca)) return;
+    if (ca.retired.length === 0 && !this.#isPromoted(ca)) return;
     this.#timer ??= clock.after(delay, () => {
       this.#timer = undefined;
       void provider
@@ -93,7 +93,7 @@ export class CaRoutine implements LeaderRoutine {
     const now = tools.clock.wall();
     const ca = pruned(before, now);
     if (this.#isPromoted(ca)) return succeeding(ca, await newCa(tools, ca.root.clusterId, ca.configuration), now);
-    return ca.root.notAfter === 0 && ca.intermediate === "" ? { ...ca, root: await rootOf(tools, ca.root) } : ca;
+    return ca;
   }
 
   /** A secondary datacenter that has become the primary lacks the root's key. */

@@ -88,8 +88,7 @@ export function pruned(ca: CaRecord, now: EpochMillis): CaRecord {
 export async function leafValidity({ certificates, clock }: CaDependencies, ca: CaFields): Promise<Validity> {
   const now = clock.wall();
   const { notBefore, notAfter } = lasting(now, settingsOf(ca.configuration).leafTtl);
-  // A root of data format 1 has no end until the leader has read it.
-  const rootEnd = ca.root.notAfter || notAfter;
+  const rootEnd = ca.root.notAfter;
   if (rootEnd <= now) throw refusal("The CA's root has expired. Set a new one with: consul connect ca set-config");
   const signerEnd = ca.intermediate === "" ? rootEnd : (await certificates.describe(ca.intermediate)).notAfter;
   if (signerEnd <= now)
@@ -97,7 +96,7 @@ export async function leafValidity({ certificates, clock }: CaDependencies, ca: 
   return { notBefore, notAfter: Math.min(notAfter, rootEnd, signerEnd) };
 }
 
-export async function rootOf(
+async function rootOf(
   { certificates }: CaDependencies,
   { clusterId, cert }: Pick<CaRoot, "clusterId" | "cert">,
 ): Promise<CaRoot> {

@@ -132,7 +132,7 @@ describe("an operator's snapshot", () => {
     );
     world.apply({
       kind: "barrier",
-      office: { leader: { node: "s", term: 1 }, time: 0, retention: world.catalog.past.retention },
+      leadership: { leader: { node: "s", term: 1 }, time: 0, retention: world.catalog.past.retention },
     });
     const saved = await world.snapshots.save({ stale: true });
     assert.deepEqual(saved.meta, { index: 101, knownLeader: false, lastContact: 5000 });

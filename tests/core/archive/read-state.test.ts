@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { fc } from "../../support/property.ts";
-import { looksLikeConsulState, scanState, translateState } from "../../../core/archive/read-state.ts";
+import { scanState, translateState } from "../../../core/archive/read-state.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import { readArchive } from "../../../core/archive/format.ts";
 import { sourceOf } from "../../../core/codec/value-stream.ts";
@@ -35,9 +35,10 @@ async function translated(state: Bytes): Promise<Bytes> {
 }
 
 describe("a state of the original Consul", () => {
-  it("is known by its first bytes", async () => {
-    assert.equal(looksLikeConsulState(await captured()), true);
-    assert.equal(looksLikeConsulState(new Uint8Array([0x81, 0xa9])), false);
+  it("is rejected unless it begins with Consul's header", async () => {
+    const catalogSnapshot = concat([...new Catalog().snapshot("operator")]);
+    for (const state of [new Uint8Array(0), encode({}), catalogSnapshot])
+      await assert.rejects(scanState(sourceOf(state)), /Cannot restore the snapshot because of its header/);
   });
 
   it("is scanned: its indexes, and what is not kept here", async () => {

@@ -5,8 +5,6 @@ import type { Command, KvOp } from "../../../core/catalog/model/commands.ts";
 import { isDeletion } from "../../../core/catalog/tables/kv-history.ts";
 import type { QueryOf } from "../../../core/catalog/model/queries.ts";
 import { ResultFilter } from "../../../core/catalog/model/result-filter.ts";
-import { frame } from "../../../core/catalog/snapshot/snapshot.ts";
-import { decodeInPlace } from "../../../core/codec/cbor.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
@@ -22,7 +20,7 @@ function remembering(limits: Partial<Retention> = {}, byDefault: Partial<Retenti
   const retain = (retention: Partial<Retention>) =>
     apply({
       kind: "barrier",
-      office: { leader: { node: "s1", term: 1 }, time: 1, retention: { ...defaultRetention, ...byDefault, ...retention } },
+      leadership: { leader: { node: "s1", term: 1 }, time: 1, retention: { ...defaultRetention, ...byDefault, ...retention } },
     });
   retain(limits);
   return {
@@ -289,30 +287,6 @@ describe("a replaced or deleted value", () => {
     const { catalog, put, versions } = remembering();
     for (const value of ["secret", "now"]) put("a", value);
     assert.deepEqual([versions("a"), holds(catalog, "operator", "secret")], [["now", "secret"], false]);
-  });
-
-  it("is dropped from a snapshot of data format 2, which gives the state that its log gives", () => {
-    /** That format kept all values, and marked neither this setting nor the changes. */
-    const ofFormat2 = (bytes: Uint8Array) => {
-      const [table, rows, ...rest] = decodeInPlace(bytes.subarray(4)) as [string, unknown[], ...unknown[]];
-      if (table === "changes") return frame([table, rows.map((row) => (row as unknown[]).slice(0, 7))]);
-      if (table === "changeLog")
-        return frame([table, [{ ...(rows[0] as object), retention: { ...defaultRetention, ...limits } }]]);
-      return frame([table, rows, ...rest]);
-    };
-    const limits = { changesMax: 30, changesBytesMax: 5000 };
-    fc.assert(
-      fc.property(commands, (all) => {
-        const [earlier, replayed] = [remembering(limits), remembering(limits, {})];
-        for (const command of all) for (const { apply } of [earlier, replayed]) apply(command);
-        const migrated = new Catalog();
-        const restore = migrated.restore();
-        for (const bytes of earlier.catalog.snapshot()) restore.push(ofFormat2(bytes));
-        restore.finish();
-        assert.equal(migrated.hash(), replayed.catalog.hash());
-      }),
-      { numRuns: 15 },
-    );
   });
 });
 

@@ -80,7 +80,7 @@ describe("restoring an operator's snapshot", () => {
     origin.apply(set("a", "old"));
     const steps = restoring(origin.backup()).map((step): Command => ({ ...step, onlyIfNew: true }) as Command);
     const { retention } = origin.catalog.past;
-    const begun: Command = { kind: "barrier", office: { leader: { node: "s", term: 2 }, time: 0, retention } };
+    const begun: Command = { kind: "barrier", leadership: { leader: { node: "s", term: 2 }, time: 0, retention } };
     for (let at = 0; at < steps.length; at++) {
       const server = new Server();
       const result = server.apply(...steps.slice(0, at), begun, set("a", "new"), ...steps.slice(at));

@@ -4,8 +4,7 @@
  */
 import { fc } from "../../support/property.ts";
 import { encodeFrame, FrameReader, frameType, Outbox } from "../../../core/peers/frames.ts";
-import { decodeFailure, encodeFailure, encodeHello, protocolVersion, type ServerStatus } from "../../../core/peers/handshake.ts";
-import { encode } from "../../../core/codec/cbor.ts";
+import { decodeFailure, encodeFailure, encodeHello, type ServerStatus } from "../../../core/peers/handshake.ts";
 import { Peers } from "../../../core/peers/peers.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { Address } from "../../../core/ports/net.ts";
@@ -14,6 +13,7 @@ import { type Bytes, concat, text, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError, leadershipLost } from "../../../core/types/errors.ts";
 import { dataFormat } from "../../../core/version.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { helloOf } from "../../support/hello.ts";
 import { streamPair, VirtualWorld } from "../../support/virtual.ts";
 import { constantRandom } from "../../support/virtual-clock.ts";
 
@@ -237,18 +237,18 @@ const at = (host: string): Address => ({ host, port: 1 });
 const located = (host: string, ...claimed: string[]) => ({ configured: at(host), needsLog: true, claimed: claimed.map(at) });
 
 describe("two servers", () => {
-  it("learn each other's data format, which is 1 if the handshake has none", async () => {
+  it("learn each other's data format from the handshake", async () => {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");
     await side(world, "b", "10.0.0.2");
-    const hello = encodeHello({ version: protocolVersion, datacenter: "dc1", from: "old", to: "a", life: "1" });
+    const hello = encodeHello(helloOf({ from: "newer", to: "a", format: dataFormat + 1 }));
     await world.streams("10.0.0.3").listen(at("10.0.0.3"), (stream) => void stream.write(encodeFrame(frameType.hello, hello)));
-    const ids = ["b", "old", "absent"];
+    const ids = ["b", "newer", "absent"];
     a.peers.connectTo(new Map(ids.map((id, number) => [id, located(`10.0.0.${number + 2}`)])));
     await world.pass(100);
     assert.deepEqual(
       ids.map((id) => a.peers.formatOf(id)),
-      [dataFormat, 1, undefined],
+      [dataFormat, dataFormat + 1, undefined],
     );
   });
 
@@ -457,10 +457,7 @@ describe("another address for a voter", () => {
 
 describe("a connection from anybody", () => {
   it("never throws, and takes messages only after a handshake, whatever bytes come", async () => {
-    const hello = encodeFrame(
-      frameType.hello,
-      encodeHello({ version: protocolVersion, datacenter: "dc1", from: "x", to: "a", life: "1" }),
-    );
+    const hello = encodeFrame(frameType.hello, encodeHello(helloOf({ from: "x", to: "a" })));
     await fc.assert(
       fc.asyncProperty(fc.boolean(), fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 6 }), async (greets, parts) => {
         const world = new VirtualWorld();
@@ -483,10 +480,9 @@ describe("a connection from anybody", () => {
 });
 
 describe("a write whose leader was lost", () => {
-  it("travels under the code that earlier releases know, and arrives under its own", () => {
+  it("keeps the error code leadership-lost between servers", () => {
     const message = `rpc error making call: ${leadershipLost}`;
     const sent = encodeFailure(new AgentError("leadership-lost", { message }));
-    assert.deepEqual([...sent], [...encode(["no-leader", message])]);
     assert.equal(decodeFailure(sent).code, "leadership-lost");
   });
 });

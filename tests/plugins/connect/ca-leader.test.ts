@@ -9,7 +9,6 @@ import { CaRoutine } from "../../../plugins/connect/ca/leader.ts";
 import type { CaRecord } from "../../../core/catalog/model/ca-records.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
-import { SnapshotWriter } from "../../../core/catalog/snapshot/writer.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { insist } from "../../support/wait-limit.ts";
@@ -157,29 +156,6 @@ describe("the leader's work for the CA", () => {
     await clock.advance(hour);
     await assert.rejects(validity(), /CA certificate has expired/);
   });
-
-  for (const source of ["log", "snapshot"])
-    it(`completes a root from a ${source} of data format 1`, async () => {
-      const clock = new VirtualClock();
-      const { root, key } = await new Leader(clock).provider.record();
-      const early = { root: { id: root.id, keyId: root.keyId, clusterId: root.clusterId, cert: root.cert }, key };
-      const leader = new Leader(clock);
-      if (source === "log") leader.catalog.apply(1, { kind: "caCreate", ...early });
-      else {
-        const [writer, restoring] = [new SnapshotWriter(), leader.catalog.restore()];
-        restoring.push(writer.begin({ lastIndex: 1, kvIndex: 0 }));
-        for (const frame of [...writer.row("ca", { ...early, createIndex: 1, modifyIndex: 1 }, 1), ...writer.end()])
-          restoring.push(frame);
-        restoring.finish();
-      }
-      leader.routine.start();
-      await clock.advance(1);
-      const after = await insist(
-        async () => leader.record,
-        ({ modifyIndex }) => modifyIndex > 1,
-      );
-      assert.deepEqual([after.root, after.key], [{ ...root, modifyIndex: 2 }, key]);
-    });
 });
 
 describe("the limit on signing", () => {

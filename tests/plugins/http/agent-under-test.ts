@@ -159,7 +159,7 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     ...queryRoutes({ ...context, executor }),
     ...extensions,
   ]);
-  for (const command of founding(config)) apply(command);
+  for (const command of initialCommands(config)) apply(command);
   const setLeader = (known: boolean): void => {
     leading = known;
   };
@@ -261,7 +261,7 @@ function node(config: AgentConfig) {
 }
 
 /** The commands with which a new leader registers itself. */
-function founding(config: AgentConfig): readonly Command[] {
+function initialCommands(config: AgentConfig): readonly Command[] {
   const meta = {
     non_voter: "false",
     raft_version: "3",

@@ -2,7 +2,7 @@
 import type { ObjectState } from "../../../adapters/edge/platform.ts";
 import { SqlAlarms } from "../../../adapters/edge/sql-alarms.ts";
 import { sqlCells } from "../../../adapters/edge/sql-cells.ts";
-import { agendaContract } from "../../contract/alarms.ts";
+import { alarmsContract } from "../../contract/alarms.ts";
 import { assert, it } from "../../support/harness.ts";
 import { runWebContracts } from "../web/contracts.ts";
 
@@ -15,7 +15,7 @@ export class Contracts {
 
   async fetch(): Promise<Response> {
     const { storage } = this.#state;
-    agendaContract("workerd", () => new SqlAlarms(storage));
+    alarmsContract("workerd", () => new SqlAlarms(storage));
     it("a start drops the alarms that have no owner", async () => {
       const alarms = new SqlAlarms(storage);
       for (const name of ["owned", "orphan"]) alarms.set(name, {});

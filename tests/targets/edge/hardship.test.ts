@@ -44,7 +44,7 @@ describe("a Durable Object in hardship", () => {
   it("ends a session whose deadline it could not store", async (test) => {
     const { get, ask } = await deploy(test, worker, { CONSUL_LOCAL_CONFIG: { session_ttl_min: "1ms" } });
     await get("/v1/session/list");
-    await get("/full/agenda");
+    await get("/full/alarms");
     await ask("/v1/session/create", { method: "PUT", body: '{"TTL": "50ms"}' });
     await get("/full/none");
     await insist(

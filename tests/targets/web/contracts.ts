@@ -75,7 +75,7 @@ function cellsContract(name: string, openCells: () => ReturnType<OpenCells>): vo
 
   it("data of a newer format are refused", async () => {
     const cells = await openCells();
-    await cells.change(new Map([["format/proconsul.version", utf8("format 999 by Proconsul 9.0.0\n").slice()]]));
+    await cells.change(new Map([["format/proconsul.version", utf8("data format 999 by Proconsul 9.0.0\n").slice()]]));
     await assert.rejects(openCellStorage(cells, name), /Install 9.0.0 or later/);
     await remove("");
   });

@@ -37,7 +37,7 @@ import type { Bytes } from "../../../types/bytes.ts";
 import { AgentError, noLeader, rejected } from "../../../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../../types/ids.ts";
 import type { Identities } from "../../leader/identities.ts";
-import { refusalForOlder, withLatestRules } from "./version-check.ts";
+import { refusalForOlder } from "./version-check.ts";
 import { recordConflict, recover } from "./recovery.ts";
 import { ElectionLog } from "./election-log.ts";
 import { encodeCommand, type StateMachine } from "./fsm.ts";
@@ -249,8 +249,7 @@ export class RaftNode {
     try {
       const first = catalog.splitCommand(command);
       if (first.length > 0) await this.#writeSplit(command, first);
-      const marked = withLatestRules(command, this.servers(), this.#options.peers);
-      return (await this.propose(marked === command ? data : encodeCommand(marked))).result as CommandResult;
+      return (await this.propose(data)).result as CommandResult;
     } finally {
       release?.();
     }

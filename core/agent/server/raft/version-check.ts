@@ -1,70 +1,47 @@
 /** Keeps commands out of the log that would stop a server of an earlier release. */
 import type { Command, CommandResult } from "../../../catalog/model/commands.ts";
-import type { ServiceFields } from "../../../catalog/model/records.ts";
 import type { Peers } from "../../../peers/peers.ts";
 import type { RaftServer } from "../../../raft/messages.ts";
 import { dataFormat } from "../../../version.ts";
 
-/** The commands of format 1, but for `restoreBegin`, because an archive may hold later records. */
-const knownToAll: ReadonlySet<Command["kind"]> = new Set([
-  "kv",
-  "txn",
-  "register",
-  "deregister",
-  "coordinates",
-  "sessionCreate",
-  "sessionDestroy",
-  "aclPut",
-  "aclDelete",
-  "aclBootstrap",
-  "inviteCreate",
-  "inviteUse",
-  "inviteRevoke",
-  "restoreChunk",
-  "restoreEnd",
-  "restoreDiscard",
-  "autopilot",
-  "caCreate",
-  "lockDelaysEnd",
-  "tombstonesReap",
-  "barrier",
-]);
-
-/** A server of format 3 stores any field of a config entry, but would judge these differently. */
-const laterKinds = ["mesh", "jwt-provider", "service-intentions"];
-const laterFields = /"(?:Targets|Peer|Partition|MutualTLSMode|LoadBalancer|RequestHeaders|ResponseHeaders)":/;
-
-/** Earlier releases would apply such a registration without these fields. */
-function hasLaterFields(command: Command): boolean {
-  const isLater = (row: Pick<ServiceFields, "socketPath" | "locality"> | undefined) => Boolean(row?.socketPath || row?.locality);
-  if (command.kind === "register") return isLater(command) || isLater(command.service);
-  if (command.kind !== "txn") return false;
-  return command.ops.some((op) => (op.on === "node" && isLater(op.node)) || (op.on === "service" && isLater(op.service)));
-}
-
-function formatOf(command: Command): number {
-  if (hasLaterFields(command) || "triesTcp" in command) return 4;
-  switch (command.kind) {
-    // An archive may hold records of the latest format.
-    case "restoreBegin":
-      return dataFormat;
-    case "configEntryPut":
-      return laterKinds.includes(command.entry.Kind) || laterFields.test(JSON.stringify(command.entry)) ? 4 : 2;
-    case "configEntryDelete":
-      return laterKinds.includes(command.entryKind) ? 4 : 2;
-    case "intentionPut":
-      return command.intention.id === "" ? 4 : 2;
-    default:
-      return command.kind === "kvHistorySet" ? 3 : 2;
-  }
-}
-
-/** Marks a change of a config entry for the rules of this release, if all servers know them. */
-export function withLatestRules(command: Command, servers: readonly RaftServer[], peers: Pick<Peers, "formatOf">): Command {
-  if (command.kind !== "configEntryPut" && command.kind !== "configEntryDelete") return command;
-  const marked = { ...command, triesTcp: true } as const;
-  return refusalForOlder(marked, servers, peers) === undefined ? marked : command;
-}
+/**
+ * The data format that a server needs to apply each command. A command whose fields or effect
+ * change needs a new kind, because existing logs must replay as they did.
+ */
+const requiredFormats: Readonly<Record<Command["kind"], number>> = {
+  kv: 1,
+  txn: 1,
+  register: 1,
+  deregister: 1,
+  coordinates: 1,
+  sessionCreate: 1,
+  sessionDestroy: 1,
+  aclPut: 1,
+  aclDelete: 1,
+  aclBootstrap: 1,
+  inviteCreate: 1,
+  inviteUse: 1,
+  inviteRevoke: 1,
+  restoreChunk: 1,
+  restoreEnd: 1,
+  restoreDiscard: 1,
+  autopilot: 1,
+  caCreate: 1,
+  lockDelaysEnd: 1,
+  tombstonesReap: 1,
+  barrier: 1,
+  caReplace: 1,
+  kvHistorySet: 1,
+  preparedQueryPut: 1,
+  preparedQueryDelete: 1,
+  configEntryPut: 1,
+  configEntryDelete: 1,
+  intentionPut: 1,
+  intentionDelete: 1,
+  intentionDeleteBetween: 1,
+  // An archive may hold records of the latest format.
+  restoreBegin: dataFormat,
+};
 
 /** A server that has not answered since this one started is ignored: it may be gone for good. */
 export function refusalForOlder(
@@ -72,12 +49,12 @@ export function refusalForOlder(
   servers: readonly RaftServer[],
   peers: Pick<Peers, "formatOf">,
 ): CommandResult | undefined {
-  if (knownToAll.has(command.kind) && !hasLaterFields(command)) return undefined;
-  const needed = formatOf(command);
-  const older = servers.find(({ id }) => (peers.formatOf(id) ?? dataFormat) < needed);
-  if (older === undefined) return undefined;
-  return {
-    kind: "rejected",
-    message: `Cannot write this while the server ${older.id} at ${older.address} runs an earlier release: upgrade or remove it`,
-  };
+  const required = requiredFormats[command.kind];
+  for (const { id, address } of servers)
+    if ((peers.formatOf(id) ?? dataFormat) < required)
+      return {
+        kind: "rejected",
+        message: `Cannot write this while the server ${id} at ${address} runs an earlier release: upgrade or remove it`,
+      };
+  return undefined;
 }

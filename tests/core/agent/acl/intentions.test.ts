@@ -39,10 +39,10 @@ function filled(): Rig {
 
 describe("intentions", () => {
   const byNames = (name: string): readonly Command[] => [
-    { ...putIntention("c", `web => ${name}`), mode: "upsert" },
+    { ...putIntention("", `web => ${name}`), mode: "upsert" },
     { kind: "intentionDeleteBetween", source: endOf("web"), destination: endOf(name) },
-    { kind: "intentionsReplace", destination: endOf(name), intentions: [] },
-    { kind: "intentionsReplace", destination: endOf(name), intentions: [putIntention("c", "web => db").intention] },
+    { kind: "configEntryDelete", entryKind: "service-intentions", name },
+    { kind: "configEntryPut", entry: { Kind: "service-intentions", Name: name, Sources: [{ Name: "web", Action: "allow" }] } },
   ];
 
   it("of db cannot be changed or matched under the name DB by a token that is denied db", async () => {
@@ -57,7 +57,7 @@ describe("intentions", () => {
     rig.apply(putIntention("c", "api => DB"));
     const { answer } = rig.catalog.evaluate<"configEntries">({ kind: "configEntries", entryKinds: ["service-intentions"] });
     assert.equal(answer.map(({ entry }) => entry.Name.toLowerCase()).join(), "db,web");
-    rig.apply({ kind: "intentionsReplace", destination: endOf("Db"), intentions: [] });
+    rig.apply({ kind: "configEntryDelete", entryKind: "service-intentions", name: "Db" });
     assert.equal(idsIn(rig), "b");
   });
 
@@ -111,14 +111,8 @@ describe("intentions", () => {
 
   it("of one destination are limited, and read in turns", async () => {
     const rig = filled();
-    const intentions = Array.from(
-      { length: intentionsPerDestinationMax },
-      (_, at) => putIntention(`i${at}`, `s${at} => web`).intention,
-    );
-    assert.deepEqual(rig.apply({ kind: "intentionsReplace", destination: endOf("web"), intentions }), {
-      kind: "took",
-      effect: true,
-    });
+    for (let at = 1; at < intentionsPerDestinationMax; at++)
+      assert.equal(rig.apply(putIntention(`i${at}`, `s${at} => web`))?.kind, "stored");
     assert.equal(rig.apply(putIntention("more", "more => web"))?.kind, "rejected");
     for (const query of [matchOf("web"), { kind: "intentions" } as const]) {
       const items = [...(rig.catalog.evaluateLong(query)?.items() ?? [])].filter((item) => item !== undefined);

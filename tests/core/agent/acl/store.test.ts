@@ -199,7 +199,7 @@ describe("the ACL layer", () => {
   it("applies no part of a large command whose preconditions have changed", () => {
     const rig = rigWith("");
     rig.apply(...Array.from({ length: 2000 }, (_, at) => onN1("n1", { service: serviceFields(`s${at}`) })));
-    const command: Command = { ...removal(), premises: [["node", "n1", "", "n1"]] };
+    const command: Command = { ...removal(), preconditions: [["node", "n1", "", "n1"]] };
     const parts = rig.catalog.splitCommand(command);
     assert.equal(rig.apply(registration("N1"), ...parts)?.kind, "rejected");
     assert.deepEqual(rig.catalog.splitCommand(command), []);

@@ -41,7 +41,7 @@ function files(content = new Map<string, Uint8Array>()): Pick<FileStore, "get" |
   };
 }
 
-const founding = (by: string, ids: string, number = 1): Attempt => ({
+const attemptOf = (by: string, ids: string, number = 1): Attempt => ({
   number,
   by,
   servers: ids.split("").map((id) => ({ id, address: "10.0.0.1:8300", voter: true })),
@@ -177,7 +177,7 @@ describe("a server that bootstraps a cluster", () => {
     await first.reply(() => enrolled);
     first.proposer.stop();
     const second = await server("a", "abc", { files: store });
-    assert.equal(second.asked[0]?.message.founding.number, 1);
+    assert.equal(second.asked[0]?.message.attempt.number, 1);
     await second.reply(() => enrolled);
     await second.reply(() => accepted);
     assert.deepEqual(second.founded, ["abc"]);
@@ -187,7 +187,7 @@ describe("a server that bootstraps a cluster", () => {
 describe("a server whose initiator is silent", () => {
   const orphan = async () => {
     const one = await server("b");
-    await one.proposer.answer("a", { kind: "enrol", founding: founding("a", "abc") });
+    await one.proposer.answer("a", { kind: "enrol", attempt: attemptOf("a", "abc") });
     await one.clock.advance(4900);
     assert.equal(one.asked.length, 0);
     await one.clock.advance(200);
@@ -254,7 +254,7 @@ describe("on a disk or a network that is slower than any timeout, a server", () 
       return store.put(name, bytes);
     };
     const { proposer, clock, asked } = await server("b", "abc", { files: { ...store, put } });
-    await proposer.answer("a", { kind: "enrol", founding: founding("a", "abc") });
+    await proposer.answer("a", { kind: "enrol", attempt: attemptOf("a", "abc") });
     await clock.advance(60_000);
     const ballots = new Set(asked.map(({ message }) => JSON.stringify("ballot" in message && message.ballot)));
     assert.deepEqual([...ballots], ['{"round":1,"by":"b"}']);
@@ -262,12 +262,12 @@ describe("on a disk or a network that is slower than any timeout, a server", () 
   });
 
   it("stores a promise once, however often it is asked for it", async () => {
-    const of = founding("a", "abc");
+    const of = attemptOf("a", "abc");
     const ballot = { round: 1, by: "c" };
     const messages: readonly BootstrapMessage[] = [
-      { kind: "enrol", founding: of },
-      { kind: "prepare", founding: of, ballot },
-      { kind: "accept", founding: of, ballot, outcome: "void" },
+      { kind: "enrol", attempt: of },
+      { kind: "prepare", attempt: of, ballot },
+      { kind: "accept", attempt: of, ballot, outcome: "void" },
     ];
     let record = emptyRecord;
     for (const message of messages) {
@@ -284,50 +284,50 @@ describe("on a disk or a network that is slower than any timeout, a server", () 
 describe("what a server promised", () => {
   const free: MemberView = { hasData: false, othersThan: () => [] };
   const enrol = (record: BootstrapRecord, to: Attempt, view = free) =>
-    answerBootstrap(record, { kind: "enrol", founding: to }, view);
+    answerBootstrap(record, { kind: "enrol", attempt: to }, view);
 
   it("binds it to one bootstrap attempt, until that is void", () => {
-    const first = enrol(emptyRecord, founding("a", "abc"));
+    const first = enrol(emptyRecord, attemptOf("a", "abc"));
     assert.equal(first.answer.kind, "enrolled");
-    assert.equal(enrol(first.record, founding("a", "abc")).answer.kind, "enrolled");
-    const second = enrol(first.record, founding("d", "bde", 5));
+    assert.equal(enrol(first.record, attemptOf("a", "abc")).answer.kind, "enrolled");
+    const second = enrol(first.record, attemptOf("d", "bde", 5));
     assert.deepEqual(second.answer, { kind: "refused", highest: 5, hasData: false });
-    const { record } = answerBootstrap(second.record, { kind: "voided", founding: founding("a", "abc") }, free);
-    assert.equal(enrol(record, founding("d", "bde", 5)).answer.kind, "refused", "what it refused it never enrols in");
-    assert.equal(enrol(record, founding("d", "bde", 6)).answer.kind, "enrolled");
+    const { record } = answerBootstrap(second.record, { kind: "voided", attempt: attemptOf("a", "abc") }, free);
+    assert.equal(enrol(record, attemptOf("d", "bde", 5)).answer.kind, "refused", "what it refused it never enrols in");
+    assert.equal(enrol(record, attemptOf("d", "bde", 6)).answer.kind, "enrolled");
   });
 
   it("never binds it where it has data, or is being taken into a group", () => {
-    assert.deepEqual(enrol(emptyRecord, founding("a", "abc"), { ...free, hasData: true }).answer, {
+    assert.deepEqual(enrol(emptyRecord, attemptOf("a", "abc"), { ...free, hasData: true }).answer, {
       kind: "refused",
       highest: 1,
       hasData: true,
     });
     const claimed = answerClaim(emptyRecord, ["x", "y"]);
     assert.deepEqual(claimed.answer, []);
-    assert.deepEqual(enrol(claimed.record, founding("a", "abc")).answer, { kind: "refused", highest: 1, hasData: true });
+    assert.deepEqual(enrol(claimed.record, attemptOf("a", "abc")).answer, { kind: "refused", highest: 1, hasData: true });
     assert.deepEqual(answerClaim(claimed.record, ["y", "z"]).answer, [], "the same group, with another server");
     assert.deepEqual(answerClaim(claimed.record, ["p", "q"]).answer, ["x", "y"], "another group");
-    const bound = enrol(emptyRecord, founding("a", "abc"));
+    const bound = enrol(emptyRecord, attemptOf("a", "abc"));
     assert.deepEqual(answerClaim(bound.record, ["p", "q"]).answer, ["a", "b", "c"]);
   });
 
   it("is not taken back for a lower ballot", () => {
-    const of = founding("a", "abc");
+    const of = attemptOf("a", "abc");
     const { record } = enrol(emptyRecord, of);
-    const prepared = answerBootstrap(record, { kind: "prepare", founding: of, ballot: { round: 1, by: "b" } }, free);
+    const prepared = answerBootstrap(record, { kind: "prepare", attempt: of, ballot: { round: 1, by: "b" } }, free);
     assert.deepEqual(prepared.answer, { kind: "promised", accepted: undefined });
-    const late: BootstrapMessage = { kind: "accept", founding: of, ballot: { round: 0, by: "a" }, outcome: "found" };
+    const late: BootstrapMessage = { kind: "accept", attempt: of, ballot: { round: 0, by: "a" }, outcome: "found" };
     assert.deepEqual(answerBootstrap(prepared.record, late, free).answer, { kind: "behind", promised: { round: 1, by: "b" } });
     assert.ok(compareBallots({ round: 1, by: "c" }, { round: 1, by: "b" }) > 0);
   });
 
   it("is heard from servers of the set only, each for itself", async () => {
     const { proposer } = await server("b");
-    const of = founding("a", "abc");
-    await assert.rejects(proposer.answer("c", { kind: "enrol", founding: of }), { code: "bad-request" });
-    await assert.rejects(proposer.answer("d", { kind: "voided", founding: of }), { code: "bad-request" });
-    await assert.rejects(proposer.answer("a", { kind: "enrol", founding: founding("a", "acd") }), { code: "bad-request" });
+    const of = attemptOf("a", "abc");
+    await assert.rejects(proposer.answer("c", { kind: "enrol", attempt: of }), { code: "bad-request" });
+    await assert.rejects(proposer.answer("d", { kind: "voided", attempt: of }), { code: "bad-request" });
+    await assert.rejects(proposer.answer("a", { kind: "enrol", attempt: attemptOf("a", "acd") }), { code: "bad-request" });
   });
 });
 
@@ -336,7 +336,7 @@ describe("the file of promises", () => {
     highest: 3,
     claimed: ["x"],
     enrolment: {
-      founding: founding("a", "abc", 3),
+      attempt: attemptOf("a", "abc", 3),
       promised: { round: 2, by: "c" },
       accepted: { ballot: { round: 0, by: "a" }, outcome: "found" },
     },
@@ -358,9 +358,9 @@ describe("the file of promises", () => {
 
   it("stops the start of a server without data when it is corrupt, and says what to do", async () => {
     const store = files(new Map([[recordName, new Uint8Array(20)]]));
-    await assert.rejects(server("a", "abc", { files: store }), /raft\/founding in the data directory is corrupt/);
+    await assert.rejects(server("a", "abc", { files: store }), /raft\/bootstrap in the data directory is corrupt/);
     const { proposer } = await server("a", "abc", { files: store, hasData: true });
-    await assert.rejects(proposer.answer("b", { kind: "enrol", founding: founding("b", "abc") }), {
+    await assert.rejects(proposer.answer("b", { kind: "enrol", attempt: attemptOf("b", "abc") }), {
       code: "storage-failed",
     });
   });
@@ -368,15 +368,15 @@ describe("the file of promises", () => {
 
 describe("messages about a bootstrap attempt", () => {
   it("come back as they went out; anything else is none", () => {
-    const of = founding("a", "ab");
+    const of = attemptOf("a", "ab");
     const messages: BootstrapMessage[] = [
-      { kind: "enrol", founding: of },
-      { kind: "prepare", founding: of, ballot: { round: 1, by: "b" } },
-      { kind: "accept", founding: of, ballot: { round: 0, by: "a" }, outcome: "found" },
-      { kind: "voided", founding: of },
+      { kind: "enrol", attempt: of },
+      { kind: "prepare", attempt: of, ballot: { round: 1, by: "b" } },
+      { kind: "accept", attempt: of, ballot: { round: 0, by: "a" }, outcome: "found" },
+      { kind: "voided", attempt: of },
     ];
     for (const message of messages) assert.deepEqual(readBootstrapMessage(tryDecode(encode(message))?.value), message);
-    for (const bad of [undefined, { kind: "prepare", founding: of }, { kind: "enrol", founding: { ...of, by: "c" } }])
+    for (const bad of [undefined, { kind: "prepare", attempt: of }, { kind: "enrol", attempt: { ...of, by: "c" } }])
       assert.equal(readBootstrapMessage(bad), undefined);
   });
 
@@ -390,7 +390,7 @@ describe("messages about a bootstrap attempt", () => {
         (value) => {
           readBootstrapMessage(value);
           readBootstrapAnswer(value);
-          const message = readBootstrapMessage({ kind: "accept", founding: value, ballot: value, outcome: value });
+          const message = readBootstrapMessage({ kind: "accept", attempt: value, ballot: value, outcome: value });
           return message === undefined;
         },
       ),

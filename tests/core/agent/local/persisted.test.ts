@@ -1,22 +1,12 @@
 import { createHash } from "node:crypto";
 import { createCrypto } from "../../../../adapters/node-api/crypto.ts";
 import { createPersisted, type PersistedOptions } from "../../../../core/agent/local/persisted.ts";
-import { checkDefinition, serviceDefinition } from "../../../../core/definitions/defaults.ts";
 import { text, utf8 } from "../../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
-import { checkFields } from "../../../support/registration.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
 
 const nameOf = (folder: string, hash: string, id: string): string => `${folder}/${createHash(hash).update(id).digest("hex")}`;
 const ofConsul = (Port: number): string => JSON.stringify({ Service: { ID: "web", Service: "web", Port } });
-const recordOf = ({ id }: { id: string }) => ({
-  ...checkFields(id),
-  node: "n",
-  serviceName: "",
-  serviceTags: [],
-  createIndex: 0,
-  modifyIndex: 0,
-});
 
 function diskWith(contents: Readonly<Record<string, string>>, { isFull = false } = {}) {
   const disk = new Map(Object.entries(contents));
@@ -42,19 +32,6 @@ function diskWith(contents: Readonly<Record<string, string>>, { isFull = false }
 }
 
 describe("registrations on the disk", () => {
-  it("that an earlier release wrote are read, and converted to Consul's format", async () => {
-    const [service, check] = [nameOf("services", "md5", "web"), nameOf("checks", "md5", "c")];
-    const probe = { id: "c", name: "c", http: "https://127.0.0.1/", interval: 1500, header: { A: ["1"] }, token: "t" };
-    const { disk, persisted } = diskWith({
-      [service]: JSON.stringify({ Service: { id: "web", name: "web", port: 80 } }),
-      [check]: JSON.stringify({ Check: probe }),
-    });
-    assert.deepEqual(await persisted.services(), [serviceDefinition({ id: "web", name: "web", port: 80 })]);
-    for (const _ of ["old", "converted"]) assert.deepEqual(await persisted.checks(recordOf), [checkDefinition(probe)]);
-    assert.match(disk.get(service) ?? "", /"Service":"web"/);
-    assert.match(disk.get(check) ?? "", /"Interval":1500000000/);
-  });
-
   it("under both names are one, of which the newer is kept", async () => {
     const [md5, sha256] = [nameOf("services", "md5", "web"), nameOf("services", "sha256", "web")];
     const { disk, persisted } = diskWith({ [sha256]: ofConsul(1), [md5]: ofConsul(2) });

@@ -352,7 +352,7 @@ describe("a service of a file", () => {
       const persisted: Partial<Persisted> = {
         services: async () => [{ ...web, id }],
         checks: async () => [planted],
-        ttlStates: async () => new Map([[planted.id, { status: "passing", output: "", expires: () => Number.MAX_VALUE }]]),
+        ttlStates: async () => new Map([[planted.id, { status: "passing", output: "", expires: Number.MAX_VALUE }]]),
         forgetService: nothing,
         forgetCheck: nothing,
       };

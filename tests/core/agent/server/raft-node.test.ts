@@ -1,5 +1,3 @@
-/** A server of a group, seen by its peers and its own clients. */
-import { withLatestRules } from "../../../../core/agent/server/raft/version-check.ts";
 import { memoryStorage } from "../../../../adapters/shared/memory.ts";
 import { RaftNode } from "../../../../core/agent/server/raft/raft-node.ts";
 import { StateMachine } from "../../../../core/agent/server/raft/fsm.ts";
@@ -9,7 +7,7 @@ import { noMetrics, type Runtime } from "../../../../core/ports/mod.ts";
 import type { RaftMessage } from "../../../../core/raft/messages.ts";
 import { decodeMessage, encodeMessage } from "../../../../core/raft/wire.ts";
 import { dataFormat } from "../../../../core/version.ts";
-import { putDefaults, putIntention } from "../../../support/routing-records.ts";
+import { putDefaults } from "../../../support/routing-records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { silent } from "../../../support/raft-driver.ts";
 import { constantRandom, VirtualClock } from "../../../support/virtual-clock.ts";
@@ -51,35 +49,21 @@ const heartbeat: RaftMessage = { kind: "heartbeat", from: "b", to: "a", term: 1,
 
 describe("a server of a group", () => {
   it("proposes no command that a server of an earlier release would not know", async () => {
-    const formats = new Map([["b", 1]]);
+    const formats = new Map<string, number>();
     const { group, clock } = await follower(formats);
     group.bootstrap(["a", "b"].map((id) => ({ id, address: `${id}:8300`, voter: true })));
     await clock.advance(0);
-    const later = { kind: "intentionDelete", id: "x" } as const;
-    assert.match(JSON.stringify(await group.write(later)), /rejected.*server b at b:8300 runs an earlier release/);
-    // The others get as far as Raft, which has no leader.
-    await assert.rejects(group.write({ kind: "tombstonesReap", index: 1 }), { code: "no-leader" });
-    formats.set("b", 2);
-    await assert.rejects(group.write(later), { code: "no-leader" });
-    const latest = { kind: "kvHistorySet", prefix: "", isEnabled: true } as const;
-    assert.equal((await group.write(latest)).kind, "rejected");
-    formats.set("b", 3);
-    for (const command of [
-      { kind: "configEntryPut", entry: { Kind: "mesh", Name: "mesh" } } as const,
-      putIntention("", "web => db"),
-    ])
-      assert.equal((await group.write(command)).kind, "rejected");
-    for (const command of [putDefaults("web"), putIntention("i", "web => db")])
+    const command = putDefaults("web");
+    formats.set("b", 0);
+    assert.match(JSON.stringify(await group.write(command)), /rejected.*server b at b:8300 runs an earlier release/);
+    // Otherwise the command gets as far as Raft, which has no leader.
+    for (const format of [dataFormat, dataFormat + 1]) {
+      formats.set("b", format);
       await assert.rejects(group.write(command), { code: "no-leader" });
-    formats.set("b", dataFormat);
-    await assert.rejects(group.write(latest), { code: "no-leader" });
+    }
+    formats.delete("b");
+    await assert.rejects(group.write(command), { code: "no-leader" });
     await group.stop();
-  });
-
-  it("asks for the latest rules of config entries only if all servers know them", () => {
-    const servers = [{ id: "b", address: "b:8300", voter: true }];
-    const isMarked = (format: number) => "triesTcp" in withLatestRules(putDefaults("web"), servers, { formatOf: () => format });
-    assert.deepEqual([3, dataFormat].map(isMarked), [false, true]);
   });
 
   it("takes a message from the server that it names as its sender, and from no other", async () => {
