@@ -1,6 +1,6 @@
 import type { DatagramSocket, Datagrams, Packet } from "../../core/ports/datagrams.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
-import { below, between, type Random } from "../../core/ports/random.ts";
+import { below, randomBetween, type Random } from "../../core/ports/random.ts";
 import type { StreamListener, Streams } from "../../core/ports/streams.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -59,7 +59,7 @@ export class Network {
 
   /** How long the next thing takes on its way. */
   delay(): Millis {
-    return between(this.#random, this.faults.delayMin, this.faults.delayMax);
+    return randomBetween(this.#random, this.faults.delayMin, this.faults.delayMax);
   }
 
   breaks(): boolean {

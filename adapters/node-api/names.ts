@@ -1,5 +1,5 @@
 import { readFile } from "node:fs/promises";
-import { Names, type NamesOptions } from "../../core/dns/names.ts";
+import { DnsResolver, type DnsResolverOptions } from "../../core/dns/names.ts";
 import type { Host } from "../../core/ports/host.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { builtin } from "./builtin.ts";
@@ -16,7 +16,9 @@ const systemsWithOtherSources: readonly string[] = ["darwin", "win32"];
 const systemLookupsMax = 2;
 const resolverFile = "/etc/resolv.conf";
 
-export function createNames(dependencies: Omit<NamesOptions, "readText" | "askSystem"> & { readonly host: Host }): Names {
+export function createNames(
+  dependencies: Omit<DnsResolverOptions, "readText" | "askSystem"> & { readonly host: Host },
+): DnsResolver {
   const readText = async (path: string): Promise<string | undefined> =>
     isGranted({ name: "read", path }) ? readFile(path, "utf8").catch(() => undefined) : undefined;
   // The system's resolver needs no permission to read its files.
@@ -27,7 +29,7 @@ export function createNames(dependencies: Omit<NamesOptions, "readText" | "askSy
     hostname: () => (isGranted({ name: "sys", kind: "hostname" }) ? dependencies.host.hostname() : ""),
     interfaces: () => (isGranted({ name: "sys", kind: "networkInterfaces" }) ? dependencies.host.interfaces() : []),
   };
-  return new Names({ ...dependencies, host, readText, ...(asksSystem ? { askSystem: new SystemResolver().resolve } : {}) });
+  return new DnsResolver({ ...dependencies, host, readText, ...(asksSystem ? { askSystem: new SystemResolver().resolve } : {}) });
 }
 
 /** Lets the system look up a few names at a time. The others wait in line. */

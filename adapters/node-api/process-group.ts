@@ -6,7 +6,7 @@
 import type { ChildProcess } from "node:child_process";
 import type { Duplex } from "node:stream";
 import { type Clock, pause } from "../../core/ports/clock.ts";
-import type { CommandEnd, GroupCommand, RunningGroup } from "../../core/ports/process-runner.ts";
+import type { ProcessExit, GroupCommand, RunningGroup } from "../../core/ports/process-runner.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { builtin } from "./builtin.ts";
 import { errnoOf, startError } from "./go-errors.ts";
@@ -65,7 +65,7 @@ export function startGroup(clock: Clock, { argv, env, stdin, grace }: GroupComma
     hasLostWatchdog ||= !isEmpty;
     signal("SIGKILL");
   };
-  const ended = new Promise<CommandEnd>((resolve, reject) => {
+  const ended = new Promise<ProcessExit>((resolve, reject) => {
     const { spawn } = childProcess();
     child = spawn(shell, ["-c", starterScript, "sh", ...argv], {
       env: { ...process.env, ...env },
@@ -83,7 +83,7 @@ export function startGroup(clock: Clock, { argv, env, stdin, grace }: GroupComma
     watchdog.on("exit", onWatchdogLost);
     watchdog.stdin?.on("error", onWatchdogLost);
     watchdog.stdout?.once("data", () => starter.write("\n"));
-  }).catch((error: unknown): CommandEnd => {
+  }).catch((error: unknown): ProcessExit => {
     signal("SIGKILL");
     return { kind: "failed", error: startError(shell, error) };
   });
@@ -103,12 +103,12 @@ export function startGroup(clock: Clock, { argv, env, stdin, grace }: GroupComma
   return { pid: child?.pid, signal, allow, ended, emptied, hasLostWatchdog: () => hasLostWatchdog };
 }
 
-async function endOf(child: ChildProcess, starter: Duplex, file: string): Promise<CommandEnd> {
+async function endOf(child: ChildProcess, starter: Duplex, file: string): Promise<ProcessExit> {
   const refusal = new Promise<string>((resolve) => {
     starter.on("data", (line) => resolve(String(line).trim()));
     for (const event of ["end", "close", "error"]) starter.on(event, () => resolve(""));
   });
-  const end = await new Promise<CommandEnd>((resolve) =>
+  const end = await new Promise<ProcessExit>((resolve) =>
     child.on("exit", (code, signal) =>
       resolve(signal === null ? { kind: "exited", code: code ?? -1 } : { kind: "signalled", signal }),
     ),

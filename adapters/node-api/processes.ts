@@ -2,9 +2,9 @@ import type { ChildProcess } from "node:child_process";
 import type { Readable } from "node:stream";
 import type { Clock } from "../../core/ports/clock.ts";
 import type {
-  Command,
-  CommandEnd,
-  CommandResult,
+  ProcessCommand,
+  ProcessExit,
+  ProcessResult,
   LiveCommand,
   ProcessRunner,
   RunningCommand,
@@ -41,10 +41,10 @@ export function createProcesses(clock: Clock, shortages: Shortages): ProcessRunn
 async function runWithRetries(
   clock: Clock,
   shortages: Shortages,
-  command: Command,
+  command: ProcessCommand,
   cancel: Cancel | undefined,
-): Promise<CommandResult> {
-  const attempt = async (): Promise<CommandResult> => {
+): Promise<ProcessResult> {
+  const attempt = async (): Promise<ProcessResult> => {
     const result = await run(clock, command, cancel);
     if (result.kind === "failed" && isShortage(result.error.cause)) throw result.error.cause;
     return result;
@@ -56,7 +56,7 @@ async function runWithRetries(
   }
 }
 
-function run(clock: Clock, command: Command, cancel: Cancel | undefined): Promise<CommandResult> {
+function run(clock: Clock, command: ProcessCommand, cancel: Cancel | undefined): Promise<ProcessResult> {
   if (cancel?.aborted === true) return Promise.resolve(cancelled(cancel));
   const [file, ...args] = command.argv;
   let child: ChildProcess;
@@ -80,7 +80,7 @@ function run(clock: Clock, command: Command, cancel: Cancel | undefined): Promis
     const timer = clock.after(command.timeout, () => kill("timeout"));
     const onCancel = (): void => kill("cancel");
     cancel?.addEventListener("abort", onCancel);
-    const finish = (result: CommandResult): void => {
+    const finish = (result: ProcessResult): void => {
       timer.cancel();
       cancel?.removeEventListener("abort", onCancel);
       resolve(result);
@@ -122,7 +122,7 @@ function start(clock: Clock, { argv, env, stdin, output }: LiveCommand): Running
     if (output !== "inherit") await output(piece);
     piecesPassed++;
   };
-  const closed = new Promise<CommandEnd>((resolve) => {
+  const closed = new Promise<ProcessExit>((resolve) => {
     child.on("error", (error) => resolve({ kind: "failed", error: startError(file, error) }));
     cutStrayOutput(clock, child, () => piecesPassed);
     child.on("close", (code, signal) =>
@@ -184,7 +184,7 @@ function cutStrayOutput(clock: Clock, child: ChildProcess, moved: () => number, 
   });
 }
 
-function cancelled(cancel: Cancel | undefined): CommandResult {
+function cancelled(cancel: Cancel | undefined): ProcessResult {
   return { kind: "failed", error: new AgentError("cancelled", { message: "context canceled", cause: cancel?.reason }) };
 }
 

@@ -5,7 +5,7 @@
  * Nothing is loaded before it is first used, so that `consul members` does not pay for datagrams,
  * TLS and child processes.
  */
-import type { Names } from "../../core/dns/names.ts";
+import type { DnsResolver } from "../../core/dns/names.ts";
 import type { Certificates } from "../../core/ports/certificates.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Crypto } from "../../core/ports/crypto.ts";
@@ -119,8 +119,8 @@ export function createNodeApiRuntime(parts: RuntimeDependencies, options: Runtim
   };
   const admission = new Admission(host.fileDescriptorsMax, shortages);
   const listeners = parts.createListeners?.(clock);
-  let known: Names | undefined;
-  const names = (): Names => {
+  let known: DnsResolver | undefined;
+  const names = (): DnsResolver => {
     known ??= createNames({ clock, crypto, datagrams, streams, host });
     return known;
   };

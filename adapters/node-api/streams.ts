@@ -1,5 +1,5 @@
 import type { Server, Socket, TcpNetConnectOpts } from "node:net";
-import type { Names } from "../../core/dns/names.ts";
+import type { DnsResolver } from "../../core/dns/names.ts";
 import { type Clock, pauseAwareClock } from "../../core/ports/clock.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import type { ByteStream, StreamListener, Streams } from "../../core/ports/streams.ts";
@@ -42,7 +42,7 @@ export function createStreams({ clock, names, admission, shortages, open = openL
 interface StreamsOptions {
   readonly clock: Clock;
   /** Called when there is a name for the first time. */
-  readonly names: () => Names;
+  readonly names: () => DnsResolver;
   readonly admission: Admission;
   readonly shortages: Shortages;
   /** Default: listeners of node:net. */
@@ -55,7 +55,7 @@ export interface SocketOptions extends DialOptions {
 }
 
 /** Connects a socket, which is paused at first. Rejects as described at `Streams.connect`. */
-export function connectSocket(time: Clock, names: () => Names, to: Target, options: SocketOptions): Promise<Socket> {
+export function connectSocket(time: Clock, names: () => DnsResolver, to: Target, options: SocketOptions): Promise<Socket> {
   // After a long turn, the timer would fire before the runtime reports a connection that is there.
   const clock = pauseAwareClock(time);
   const { from, cancel, timeout, allowsHalfOpen = false } = options;

@@ -1,7 +1,7 @@
 /** Keeps the contexts of TLS, because making one costs more than the handshake that needs it. */
 import type { SecureContext, SecureContextOptions } from "node:tls";
 import type { TlsOptions } from "../../core/ports/streams.ts";
-import { sameData } from "../../core/types/same.ts";
+import { deepEqual } from "../../core/types/same.ts";
 import { builtin } from "./builtin.ts";
 
 const tls = builtin<typeof import("node:tls")>("node:tls");
@@ -38,7 +38,7 @@ export function contextFor(side: "client" | "server", options: TlsOptions): Secu
     // A ticket would outlive its certificate, and a renegotiation could swap that unverified.
     secureOptions: SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION,
   };
-  const known = kept.find((entry) => sameData(entry.settings, settings));
+  const known = kept.find((entry) => deepEqual(entry.settings, settings));
   if (known !== undefined) return known.context;
   const context = tls().createSecureContext({ ...settings });
   if (kept.unshift({ settings, context }) > keptMax) kept.pop();

@@ -14,7 +14,7 @@ import type { EpochMillis } from "../../core/types/ids.ts";
 import { builtin } from "./builtin.ts";
 import { badTime, unknownAuthority } from "./go-errors.ts";
 import { chainOf, pathTo, peerOf } from "./peer-certificate.ts";
-import { sameData } from "../../core/types/same.ts";
+import { deepEqual } from "../../core/types/same.ts";
 
 const crypto = builtin<typeof import("node:crypto")>("node:crypto");
 
@@ -37,7 +37,7 @@ export async function checkAgain(socket: TLSSocket, authorities: readonly string
   const { strictFormOf, urisOf } = await import("../shared/x509-form.ts");
   if (!fresh.every(({ raw }) => raw.length <= certificateBytesMax && raw.equals(strictFormOf(raw))))
     throw new Error("x509: Deno can verify only well-formed certificates of version 3");
-  if (!sameData(peerOf(socket).uris(), urisOf((path[0] as X509Certificate).raw)))
+  if (!deepEqual(peerOf(socket).uris(), urisOf((path[0] as X509Certificate).raw)))
     throw new Error(
       "x509: Deno cannot read the alternative names of this certificate. Issue one without commas or quotes in them",
     );

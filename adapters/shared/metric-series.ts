@@ -2,7 +2,7 @@
  * The values of one metric with certain labels: sums for this interval, for the last one and since
  * the start, and the latest values themselves.
  */
-import type { Labels, MetricAggregate } from "../../core/ports/telemetry.ts";
+import type { MetricLabels, MetricAggregate } from "../../core/ports/telemetry.ts";
 import type { Millis } from "../../core/types/ids.ts";
 
 /** Quantiles are computed from this many values at most, the latest ones. */
@@ -14,7 +14,7 @@ const recentAge: Millis = 10_000;
 export class Series {
   readonly key: string;
   readonly name: string;
-  readonly labels: Labels;
+  readonly labels: MetricLabels;
   /** False if the filter blocks this metric. */
   kept: boolean;
   /** True while the series is in its table. Otherwise nobody sees it. */
@@ -28,7 +28,7 @@ export class Series {
   #recent: Recent | undefined;
   touchedAt: Millis = 0;
 
-  constructor(key: string, name: string, labels: Labels, kept: boolean) {
+  constructor(key: string, name: string, labels: MetricLabels, kept: boolean) {
     this.key = key;
     this.name = name;
     this.labels = labels;
@@ -83,7 +83,7 @@ export class Series {
 export class GaugeCell {
   readonly key: string;
   readonly name: string;
-  readonly labels: Labels;
+  readonly labels: MetricLabels;
   kept: boolean;
   attached = false;
   touchedAt: Millis = 0;
@@ -92,7 +92,7 @@ export class GaugeCell {
   #lastEpoch = -1;
   #last = 0;
 
-  constructor(key: string, name: string, labels: Labels, kept: boolean) {
+  constructor(key: string, name: string, labels: MetricLabels, kept: boolean) {
     this.key = key;
     this.name = name;
     this.labels = labels;

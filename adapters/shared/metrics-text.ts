@@ -1,5 +1,5 @@
 import type { Clock } from "../../core/ports/clock.ts";
-import type { Labels, MetricAggregate } from "../../core/ports/telemetry.ts";
+import type { MetricLabels, MetricAggregate } from "../../core/ports/telemetry.ts";
 import type { EpochMillis } from "../../core/types/ids.ts";
 import { localTime, type TimeZone, utc } from "../../core/types/time-zone.ts";
 import type { MetricsReader } from "./metrics.ts";
@@ -14,7 +14,7 @@ export function metricsText(metrics: Pick<MetricsReader, "snapshot">, clock: Pic
   const zone = clock.zone ?? utc;
   const interval = goTime(at, zone);
   const begun = clock.wall() - clock.monotonic();
-  const line = (kind: string, name: string, labels: Labels, value: string): string =>
+  const line = (kind: string, name: string, labels: MetricLabels, value: string): string =>
     `[${interval}][${kind}] '${flatName(name, labels)}': ${value}\n`;
   const summary = (aggregate: MetricAggregate): string =>
     `${numbers(aggregate)} LastUpdated: ${goTime(begun + aggregate.touchedAt, zone)}`;
@@ -35,7 +35,7 @@ function numbers({ count, sum, min, max, sumOfSquares }: MetricAggregate): strin
 }
 
 /** Appends the labels' values to the name. */
-function flatName(name: string, labels: Labels): string {
+function flatName(name: string, labels: MetricLabels): string {
   return [name, ...Object.values(labels).map((value) => value.replace(/[ :]/g, "_"))].join(".");
 }
 

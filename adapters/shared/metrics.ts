@@ -13,13 +13,13 @@
 import type { Clock } from "../../core/ports/clock.ts";
 import type {
   Counter,
-  Labels,
+  MetricLabels,
   MetricAggregate,
   MetricGauge,
   MetricsSettings,
   MetricsSnapshot,
   MetricsTotals,
-  MetricTap,
+  MetricListener,
   ReadableMetrics,
   Sample,
 } from "../../core/ports/telemetry.ts";
@@ -62,7 +62,7 @@ class MemoryMetrics implements MetricsReader {
   readonly #gauges = new Map<string, GaugeCell>();
   #names = new MetricNames(plainSettings);
   #showsPrometheus = false;
-  #tap: MetricTap | undefined;
+  #tap: MetricListener | undefined;
   #seriesDropped = 0;
   /** Counts the intervals, including those in which nothing happened. */
   #epoch = 0;
@@ -88,7 +88,7 @@ class MemoryMetrics implements MetricsReader {
     for (const cell of this.#gauges.values()) cell.kept = this.#names.keeps(this.#names.fullGauge(cell.name));
   }
 
-  counter(name: string, labels: Labels = {}): Counter {
+  counter(name: string, labels: MetricLabels = {}): Counter {
     const table = this.#counters;
     let series = this.#series(table, name, labels);
     return {
@@ -99,7 +99,7 @@ class MemoryMetrics implements MetricsReader {
     };
   }
 
-  sample(name: string, labels: Labels = {}): Sample {
+  sample(name: string, labels: MetricLabels = {}): Sample {
     const table = this.#samples;
     let series = this.#series(table, name, labels);
     return {
@@ -110,7 +110,7 @@ class MemoryMetrics implements MetricsReader {
     };
   }
 
-  gauge(name: string, labels: Labels = {}): { set(value: number): void } {
+  gauge(name: string, labels: MetricLabels = {}): { set(value: number): void } {
     let cell = this.#cell(name, labels);
     return {
       set: (value) => {
@@ -195,12 +195,12 @@ class MemoryMetrics implements MetricsReader {
     return found;
   }
 
-  #series(table: Map<string, Series>, name: string, labels: Labels): Series {
+  #series(table: Map<string, Series>, name: string, labels: MetricLabels): Series {
     const key = keyOf(name, labels);
     return table.get(key) ?? this.#attach(table, new Series(key, name, labels, this.#names.keeps(this.#names.full(name))));
   }
 
-  #cell(name: string, labels: Labels): GaugeCell {
+  #cell(name: string, labels: MetricLabels): GaugeCell {
     const key = keyOf(name, labels);
     const kept = (): boolean => this.#names.keeps(this.#names.fullGauge(name));
     return this.#gauges.get(key) ?? this.#attach(this.#gauges, new GaugeCell(key, name, labels, kept()));
@@ -252,7 +252,7 @@ function begun(wall: EpochMillis): EpochMillis {
   return Math.floor(wall / intervalMillis) * intervalMillis;
 }
 
-function keyOf(name: string, labels: Labels): string {
+function keyOf(name: string, labels: MetricLabels): string {
   return `${name}\0${Object.entries(labels)
     .map(([label, value]) => `${label}\0${value}`)
     .sort()

@@ -1,5 +1,5 @@
 /** The ACL authorizer (Consul's `acl.Authorizer`): permissions, and the decisions about them. */
-import { foldedName } from "../types/names.ts";
+import { foldCase } from "../types/names.ts";
 
 /** The resources whose rules have no names. */
 export const plainResources = ["acl", "keyring", "mesh", "operator", "peering"] as const;
@@ -25,7 +25,7 @@ const caseless: ReadonlySet<Resource> = new Set(["agent", "intention", "node", "
 
 /** Returns a name as rules compare it. Case matters only for keys and events, as in the catalog. */
 export function comparedName(resource: Resource, name: string): string {
-  return caseless.has(resource) ? foldedName(name) : name;
+  return caseless.has(resource) ? foldCase(name) : name;
 }
 
 /** Only keys have "list", and "write-prefix": to write every key that begins with the name. */

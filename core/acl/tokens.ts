@@ -5,7 +5,7 @@ import { type Clock, type Crypto, uuid } from "../ports/mod.ts";
 import { toBase64, toHex, utf8 } from "../types/bytes.ts";
 import type { Json } from "../types/json.ts";
 import { hashSecret } from "./secrets.ts";
-import { foldedName } from "../types/names.ts";
+import { foldCase } from "../types/names.ts";
 
 interface Ports {
   readonly clock: Clock;
@@ -57,7 +57,7 @@ export function newAgentToken(ports: Ports, agent: AgentIdentity, description: s
  * only once, decides between two claims to a name.
  */
 export function agentTokenAccessor(crypto: Crypto, { role, datacenter, node }: AgentIdentity): string {
-  const hash = crypto.sha256().update(utf8(`agent token/${role}/${datacenter}/${foldedName(node)}`));
+  const hash = crypto.sha256().update(utf8(`agent token/${role}/${datacenter}/${foldCase(node)}`));
   return toHex(hash.digest().subarray(0, 16)).replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
 }
 

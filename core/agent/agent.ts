@@ -27,14 +27,14 @@ import type { AgentConfig, ListenAddress } from "../config/config.ts";
 import { keyOfField, planReload } from "../config/reload.ts";
 import { type AclApi, withoutAcls } from "../api/acl.ts";
 import { permissionsTo } from "../acl/operations.ts";
-import { admit } from "../api/admit.ts";
+import { authorizeRequest } from "../api/admit.ts";
 import type { AgentApi } from "../api/agent.ts";
 import type { EventsApi } from "../api/events.ts";
 import type { LocalApi } from "../api/local.ts";
 import type { Member, RoleCluster } from "../api/cluster.ts";
 import { createHooks, type Hooks } from "../plugin/hooks.ts";
 import { type AnyPlugin, PluginHost } from "../plugin/host.ts";
-import type { Clock, Logger, LogLevel, MetricTap, Runtime, Storage } from "../ports/mod.ts";
+import type { Clock, Logger, LogLevel, MetricListener, Runtime, Storage } from "../ports/mod.ts";
 import { AgentTls } from "../tls/tls.ts";
 import { AgentError, messageOf, rejected } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
@@ -445,7 +445,7 @@ export class Agent implements AgentApi {
       clock: this.#dependencies.runtime.clock,
       logger: this.#logger,
       send: async (name, payload, where) =>
-        this.#role.fireEvent(name, payload, await admit(this, where, permissionsTo.fire(name))),
+        this.#role.fireEvent(name, payload, await authorizeRequest(this, where, permissionsTo.fire(name))),
       onEvent: (event) => this.hooks.notify("userEvent", event),
     });
   }
@@ -523,7 +523,7 @@ export class Agent implements AgentApi {
     metrics.gauge("registrations.cannot_write").set(this.#registrations.writeFailure === undefined ? 0 : 1);
   }
 
-  #configureMetrics(sinks: readonly MetricTap[]): void {
+  #configureMetrics(sinks: readonly MetricListener[]): void {
     const { metrics, host } = this.#dependencies.runtime;
     metrics.configure?.(metricsSettings(this.#config.telemetry, { host, sinks }));
   }

@@ -41,8 +41,8 @@ export { compileFilter, type Predicate, serverPrefix } from "../catalog/filter/f
 export { idFault, idLookupFault } from "../catalog/model/uuid.ts";
 export type { Effect } from "../catalog/model/changes.ts";
 export { connectName } from "../catalog/tables/tables.ts";
-export { foldedKey } from "../catalog/tables/table.ts";
-export { foldedName } from "../types/names.ts";
+export { caseInsensitiveKey } from "../catalog/tables/table.ts";
+export { foldCase } from "../types/names.ts";
 export { topics, type Unwatch } from "../catalog/tables/watch.ts";
 
 // Subscriptions to the instances of a service, for a plugin that serves them in its own protocol.
@@ -73,7 +73,7 @@ export { denial, unknownToken } from "../acl/denial.ts";
 export { denialsPerTokenMax } from "../acl/denials.ts";
 export { permissionsTo } from "../acl/operations.ts";
 export { Callers, hasExpired } from "./acl/callers.ts";
-export { admit, demandAll } from "../api/admit.ts";
+export { authorizeRequest, demandAll } from "../api/admit.ts";
 export { tokenOf } from "../api/local.ts";
 export { checkPermission, confirmingRemoval, nodePermission, servicePermission } from "../api/local-access.ts";
 export { tokenForRemote } from "../api/remote-datacenter.ts";

@@ -1,6 +1,6 @@
 /** Gauges of the agent's version, memory and role, sampled once a second as in Consul 1.8. */
 import type { AgentConfig } from "../config/config.ts";
-import type { Clock, Host, Metrics, MetricsSettings, MetricTap, Timer } from "../ports/mod.ts";
+import type { Clock, Host, Metrics, MetricsSettings, MetricListener, Timer } from "../ports/mod.ts";
 import type { Millis } from "../types/ids.ts";
 import { proconsulVersion } from "../version.ts";
 
@@ -55,10 +55,10 @@ export class AgentMetrics {
 /** Gauges carry the machine's name, unless the configuration switches that off. */
 export function metricsSettings(
   telemetry: AgentConfig["telemetry"],
-  { host, sinks }: { readonly host: Pick<Host, "hostname"> | undefined; readonly sinks: readonly MetricTap[] },
+  { host, sinks }: { readonly host: Pick<Host, "hostname"> | undefined; readonly sinks: readonly MetricListener[] },
 ): MetricsSettings {
   const { metricsPrefix, disableHostname, filterDefault, prefixFilter, prometheusRetentionTime } = telemetry;
-  const tap: MetricTap = (kind, name, labels, value) => {
+  const tap: MetricListener = (kind, name, labels, value) => {
     for (const sink of sinks) sink(kind, name, labels, value);
   };
   const rules = (sign: string): readonly string[] =>

@@ -18,7 +18,7 @@ import type { PluginContext } from "../plugin/plugin.ts";
 import type { ClientContext, Rpc, ServerContext } from "../plugin/rpc.ts";
 import type { MembersOptions } from "./members/members.ts";
 import { permissionsTo } from "../acl/operations.ts";
-import { admit, type Admitter } from "../api/admit.ts";
+import { authorizeRequest, type Admitter } from "../api/admit.ts";
 
 export interface Role {
   /** Here and in `store`, a caller without a secret is anonymous. The agent adds its own tokens. */
@@ -105,18 +105,18 @@ export function authorizedOperations(agent: Admitter, { autopilot, snapshots, ke
   const { inspect, operate, archive, useKeyring } = permissionsTo;
   return {
     autopilot: {
-      configuration: async (where) => autopilot.configuration(await admit(agent, where, inspect)),
-      configure: async (settings, where) => autopilot.configure(settings, await admit(agent, where, operate)),
-      health: async (where = {}) => autopilot.health(await admit(agent, where, inspect)),
+      configuration: async (where) => autopilot.configuration(await authorizeRequest(agent, where, inspect)),
+      configure: async (settings, where) => autopilot.configure(settings, await authorizeRequest(agent, where, operate)),
+      health: async (where = {}) => autopilot.health(await authorizeRequest(agent, where, inspect)),
     },
     snapshots: snapshots && {
-      save: async (where) => snapshots.save(await admit(agent, where, archive)),
-      restore: async (file, where = {}) => snapshots.restore(file, await admit(agent, where, archive)),
+      save: async (where) => snapshots.save(await authorizeRequest(agent, where, archive)),
+      restore: async (file, where = {}) => snapshots.restore(file, await authorizeRequest(agent, where, archive)),
     },
     // These act in this datacenter, so `admit` gets the token alone, whatever else the caller gave.
     keyring: keyring && {
       run: async ({ token = "", ...request }) =>
-        keyring.run({ ...request, ...(await admit(agent, { token }, useKeyring(request.operation))) }),
+        keyring.run({ ...request, ...(await authorizeRequest(agent, { token }, useKeyring(request.operation))) }),
     },
   };
 }

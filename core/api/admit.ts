@@ -11,7 +11,7 @@ export type Admitter = Pick<AgentApi, "acl" | "tokens" | "config">;
  * permissions; other agents leave that to the server that they ask. Rejects with
  * `permission-denied`.
  */
-export async function admit<Where extends WriteOptions>(
+export async function authorizeRequest<Where extends WriteOptions>(
   { acl, tokens, config }: Admitter,
   where: Where,
   permissions: readonly Permission[],

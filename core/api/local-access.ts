@@ -6,7 +6,7 @@ import type { Permission } from "../acl/authorizer.ts";
 import type { Caller } from "../acl/acl.ts";
 import { reservedFor } from "../catalog/model/check-ids.ts";
 import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../definitions/definitions.ts";
-import { failedWith } from "../types/errors.ts";
+import { hasErrorCode } from "../types/errors.ts";
 import type { AgentApi } from "./agent.ts";
 import { type Permit, unknownId } from "./local.ts";
 import { permissionsForService } from "../acl/operations.ts";
@@ -38,7 +38,7 @@ export function confirmingRemoval<Value>(
   deregistration: () => Promise<Value>,
 ): Promise<Value> {
   return deregistration().catch(async (error: unknown) => {
-    if (failedWith(error, "not-found")) await local.awaitRemoval(kind, id);
+    if (hasErrorCode(error, "not-found")) await local.awaitRemoval(kind, id);
     throw error;
   });
 }

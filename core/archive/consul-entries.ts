@@ -16,7 +16,7 @@ import { encodeEntryRecord, requestedEntry } from "../endpoints/wire/config-entr
 import { decodeIntention, encodeIntention } from "../endpoints/wire/intention.ts";
 import { packed, Unpacker, unpackedArgs } from "../rpc/packed.ts";
 import type { JsonObject } from "../types/json.ts";
-import { sameData } from "../types/same.ts";
+import { deepEqual } from "../types/same.ts";
 import {
   additionalRows,
   additions,
@@ -64,7 +64,7 @@ export function* entryRecords(
 ): Generator<ConsulRecord> {
   for (const record of entries) {
     const forConsul = withoutNulls(record.entry as JsonObject) as ConfigEntryRecord["entry"];
-    const isExact = sameData(forConsul, record.entry);
+    const isExact = deepEqual(forConsul, record.entry);
     yield entryRecord({ ...record, entry: forConsul }, isExact ? {} : { [additions]: true });
     if (!isExact) yield* additionalRows("configEntries", [record]);
   }

@@ -17,7 +17,7 @@ import { encodeJsonObject, type Struct } from "../endpoints/wire/values.ts";
 import { goQuote } from "../go/text.ts";
 import { rejected } from "../types/errors.ts";
 import { isObject, type Json, type JsonObject } from "../types/json.ts";
-import { sameData } from "../types/same.ts";
+import { deepEqual } from "../types/same.ts";
 import { enterpriseField } from "../endpoints/wire/records.ts";
 
 export type ConsulRecord = readonly [type: number, value: Encodable];
@@ -87,7 +87,7 @@ export function withoutNulls<Data extends Json>(value: Data): Data {
 /** The free-form field `Config` for Consul, and the exact one beside it if that differs. */
 export function configFields(config: JsonObject): Struct {
   const forConsul = withoutNulls(config);
-  return { Config: encodeJsonObject(forConsul), ...(!sameData(forConsul, config) && { [additions]: encodeJsonObject(config) }) };
+  return { Config: encodeJsonObject(forConsul), ...(!deepEqual(forConsul, config) && { [additions]: encodeJsonObject(config) }) };
 }
 
 /** The reverse of {@link configFields}. */

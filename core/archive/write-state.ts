@@ -6,7 +6,7 @@ import type { CoordinateEntry, Topic } from "../catalog/model/queries.ts";
 import type { AutopilotRecord, CheckRecord, NodeRecord, ServiceRecord, SessionRecord } from "../catalog/model/records.ts";
 import { type CatalogSnapshot, type KvRow, kvRecord } from "../catalog/snapshot/snapshot.ts";
 import { AuthorRuns } from "../catalog/tables/authors.ts";
-import { foldedKey } from "../catalog/tables/table.ts";
+import { caseInsensitiveKey } from "../catalog/tables/table.ts";
 import { type Encodable, encodeSequence } from "../codec/msgpack.ts";
 import { encodeAutopilot } from "../endpoints/autopilot.ts";
 import { encodeQuery } from "../endpoints/prepared-query.ts";
@@ -121,11 +121,11 @@ class CanonicalNames {
 
   define(node: string, serviceId?: string): void {
     const name = serviceId ?? node;
-    if (beyondAscii.test(name)) this.#names.set(foldedKey(node, serviceId), name);
+    if (beyondAscii.test(name)) this.#names.set(caseInsensitiveKey(node, serviceId), name);
   }
 
   of(node: string, serviceId?: string): string {
-    const spelled = this.#names.size === 0 ? undefined : this.#names.get(foldedKey(node, serviceId));
+    const spelled = this.#names.size === 0 ? undefined : this.#names.get(caseInsensitiveKey(node, serviceId));
     return spelled ?? serviceId ?? node;
   }
 }

@@ -55,7 +55,7 @@ import { RecordingRows, preconditionsHold } from "./apply/preconditions.ts";
 import { createSession, endSession } from "./apply/sessions.ts";
 import { PendingRestore } from "./snapshot/restore.ts";
 import { type CatalogSnapshot, SnapshotReader, stateHash, takeSnapshot } from "./snapshot/snapshot.ts";
-import { foldedKey } from "./tables/table.ts";
+import { caseInsensitiveKey } from "./tables/table.ts";
 import { Tables } from "./tables/tables.ts";
 import { runTxn, TreeReadBudget } from "./apply/txn.ts";
 import { appliedTreesMax } from "../types/work-limits.ts";
@@ -194,11 +194,11 @@ export class Catalog {
 
   /** The checks with this ID, at most one for each node. Yields undefined for a node without it. */
   *checksWithId(checkId: string): Generator<CheckRecord | undefined> {
-    for (const { node } of this.#tables.nodes.freeze().values()) yield this.#tables.checks.get(foldedKey(node, checkId));
+    for (const { node } of this.#tables.nodes.freeze().values()) yield this.#tables.checks.get(caseInsensitiveKey(node, checkId));
   }
 
   nodeNamed(name: string): NodeRecord | undefined {
-    return this.#tables.nodes.get(foldedKey(name));
+    return this.#tables.nodes.get(caseInsensitiveKey(name));
   }
 
   nodeWithId(id: string): NodeRecord | undefined {
@@ -467,10 +467,10 @@ export type { Query };
  */
 function rowsOf(tables: () => Tables): Rows {
   return {
-    node: (name) => tables().nodes.get(foldedKey(name)),
+    node: (name) => tables().nodes.get(caseInsensitiveKey(name)),
     nodeById: (id) => (id === "" ? undefined : findNodeById(tables(), id)),
-    service: (node, id) => tables().services.get(foldedKey(node, id)),
-    check: (node, id) => tables().checks.get(foldedKey(node, id)),
+    service: (node, id) => tables().services.get(caseInsensitiveKey(node, id)),
+    check: (node, id) => tables().checks.get(caseInsensitiveKey(node, id)),
     preparedQuery: (id) => tables().preparedQueries.get(idKey(id)),
     intention: (id) => findIntention(tables(), id),
   };

@@ -1,6 +1,6 @@
 /** The keys of Atlas, which Consul had before 1.0. Here they stand for an entry of `retry_join`. */
 import type { Host } from "../ports/host.ts";
-import { endpointUrl, infrastructureForm } from "./atlas-names.ts";
+import { parseRendezvousUrl, infrastructureNamePattern } from "./atlas-names.ts";
 import { formatDiscovery } from "./discovery-text.ts";
 import { refuse, type Values } from "./schema/values.ts";
 
@@ -18,7 +18,7 @@ export function atlasEntries(values: Values, { host, warnings, validateOnly }: A
     if (infrastructure !== "") warnings.push("-atlas (atlas_infrastructure) has no effect without -atlas-join (atlas_join)");
     return [];
   }
-  if (!infrastructureForm.test(infrastructure))
+  if (!infrastructureNamePattern.test(infrastructure))
     throw refuse("-atlas-join needs a name such as me/infrastructure in -atlas (atlas_infrastructure)");
   const endpoint = values.filled("atlas_endpoint", values.text("atlas_endpoint") || (host.env?.["ATLAS_ENDPOINT"] ?? ""));
   values.refuseProblems();
@@ -31,7 +31,7 @@ export function atlasEntries(values: Values, { host, warnings, validateOnly }: A
         consul rendezvous
     Give that token to -atlas-token, and add -atlas-endpoint=http://THAT-MACHINE:7223
     (or set atlas_endpoint or ATLAS_ENDPOINT). "consul rendezvous -h" shows how to use HTTPS.`);
-  if (endpoint !== "" && endpointUrl(endpoint) === undefined)
+  if (endpoint !== "" && parseRendezvousUrl(endpoint) === undefined)
     throw refuse("-atlas-endpoint (atlas_endpoint, ATLAS_ENDPOINT) must be a URL such as https://meet.example.com:7223");
   if (token === "" && !validateOnly)
     throw refuse(`-atlas-join needs -atlas-token (atlas_token, ATLAS_TOKEN). Make one at the rendezvous server: ${create}`);

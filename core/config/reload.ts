@@ -1,6 +1,6 @@
 /** Decides which differences between two configurations take effect while the agent runs. */
 import type { AgentConfig } from "./config.ts";
-import { sameData } from "../types/same.ts";
+import { deepEqual } from "../types/same.ts";
 
 export interface ReloadPlan {
   /** The running configuration, with every change that a reload may apply. */
@@ -101,7 +101,7 @@ export function planReload(running: AgentConfig, next: AgentConfig): ReloadPlan 
     if (field === "warnings") continue;
     if ((groups as readonly string[]).includes(field)) {
       taken[field] = planGroup(field, running[field] as Group, next[field] as Group, applied, ignored);
-    } else if (!sameData(running[field], next[field])) {
+    } else if (!deepEqual(running[field], next[field])) {
       const applies = reloadableFields.has(field);
       (applies ? applied : ignored).push(field);
       if (applies) taken[field] = next[field];
@@ -116,7 +116,7 @@ function planGroup(group: string, running: Group, next: Group, applied: string[]
   const taken: Record<string, unknown> = { ...running };
   for (const name of Object.keys({ ...running, ...next })) {
     const value = next[name];
-    if (sameData(running[name], value)) continue;
+    if (deepEqual(running[name], value)) continue;
     const field = `${group}.${name}`;
     const applies = reloadableFields.has(field);
     (applies ? applied : ignored).push(field);

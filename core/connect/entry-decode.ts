@@ -7,7 +7,7 @@ import { parseBool, parseFloat64, parseInt64 } from "../go/numbers.ts";
 import { errorList, goQuote, setOwn, wellFormed } from "../go/text.ts";
 import { AgentError, badRequest } from "../types/errors.ts";
 import { isEmpty, isObject, type Json, type JsonObject } from "../types/json.ts";
-import { sameData } from "../types/same.ts";
+import { deepEqual } from "../types/same.ts";
 import { freeDepthMax } from "../types/work-limits.ts";
 import type { ConfigEntry, EntryKind } from "./config-entries.ts";
 import { entryShapes, isEntryKind, omittedKinds } from "./entry-schema.ts";
@@ -51,7 +51,7 @@ export function entryKindOf(kind: string): EntryKind {
 /** True if `decode` leaves `value` as it is. */
 export function isStored<Stored>(value: unknown, decode: (json: Json, author: Author) => Stored): value is Stored {
   try {
-    return sameData(decode(value as Json, "agent"), value);
+    return deepEqual(decode(value as Json, "agent"), value);
   } catch (error) {
     if (error instanceof AgentError) return false;
     throw error;

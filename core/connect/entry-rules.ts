@@ -22,7 +22,7 @@ import {
 import { decodeEntry, isStored } from "./entry-decode.ts";
 import { entryShapes } from "./entry-schema.ts";
 import type { Shape } from "./entry-shapes.ts";
-import { foldedName } from "../types/names.ts";
+import { foldCase } from "../types/names.ts";
 
 type Faults = Generator<string, void, undefined>;
 
@@ -351,9 +351,9 @@ function* ingressFaults({ Listeners = [], TLS }: ConfigEntry<"ingress-gateway">)
   }
   const mentions = new Map<string, number>();
   for (const { Name } of Listeners.flatMap(({ Services = [] }) => Services)) {
-    const count = 1 + (mentions.get(foldedName(Name)) ?? 0);
+    const count = 1 + (mentions.get(foldCase(Name)) ?? 0);
     if (count > mentionsMax) yield `Service ${goQuote(Name)} may be on at most ${mentionsMax} listeners of one gateway`;
-    mentions.set(foldedName(Name), count);
+    mentions.set(foldCase(Name), count);
   }
 }
 

@@ -4,7 +4,7 @@ import { jsonValue } from "../go/json-write.ts";
 import { compareAsUtf8, toBase64, toHex } from "../types/bytes.ts";
 import type { EpochMillis } from "../types/ids.ts";
 import type { Json, StringMap } from "../types/json.ts";
-import { sameData } from "../types/same.ts";
+import { deepEqual } from "../types/same.ts";
 import type { JwtDemand, Permission, Remote } from "./config-entries.ts";
 import { sameName } from "../types/names.ts";
 
@@ -56,7 +56,7 @@ export function parseEnd(text: string): IntentionEnd | undefined {
 /** Case matters only for a source, which proxies compare with the name in a certificate. */
 export function sameEnd(side: Side, left: IntentionEnd, right: IntentionEnd): boolean {
   const hasName = side === "source" ? left.name === right.name : sameName(left.name, right.name);
-  return hasName && left.namespace === right.namespace && sameData(left.remote, right.remote);
+  return hasName && left.namespace === right.namespace && deepEqual(left.remote, right.remote);
 }
 
 export function sameEnds(left: Ends, right: Ends): boolean {

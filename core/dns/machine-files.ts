@@ -30,7 +30,7 @@ export function parseHosts(text: string): Hosts {
     const [address = "", ...names] = wordsOf(line);
     if (names.length === 0 || !isIp(address)) continue;
     for (const name of names) {
-      const key = bare(name);
+      const key = canonicalDnsName(name);
       const known = hosts.get(key);
       if (known === undefined) hosts.set(key, [address]);
       else if (!known.includes(address)) known.push(address);
@@ -88,7 +88,7 @@ export function parseResolverSettings(text: string, hostname: string): ResolverS
   const here = ["127.0.0.1", "::1"].map((host) => ({ host, port: dnsPort }));
   return {
     servers: servers.length === 0 ? here : servers,
-    search: search.map(bare).filter((domain) => domain !== ""),
+    search: search.map(canonicalDnsName).filter((domain) => domain !== ""),
     dotsMin: Math.min(Math.max(options.get("ndots") ?? 1, 0), 15),
     timeout: Math.max(options.get("timeout") ?? 5, 1) * 1000,
     attempts: Math.max(options.get("attempts") ?? 2, 1),
@@ -98,13 +98,13 @@ export function parseResolverSettings(text: string, hostname: string): ResolverS
 
 /** The full names to try for a name, in order. */
 export function candidates(name: string, { search, dotsMin }: ResolverSettings): readonly string[] {
-  if (name.endsWith(".")) return [bare(name)];
+  if (name.endsWith(".")) return [canonicalDnsName(name)];
   const behind = search.map((domain) => `${name}.${domain}`);
   return name.split(".").length > dotsMin ? [name, ...behind] : [...behind, name];
 }
 
 /** In lower case, without the dot at the end. */
-export function bare(name: string): string {
+export function canonicalDnsName(name: string): string {
   return name.toLowerCase().replace(/\.$/, "");
 }
 

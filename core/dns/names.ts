@@ -18,7 +18,7 @@ import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { askServer, type DnsPorts } from "./exchange.ts";
 import {
-  bare,
+  canonicalDnsName,
   candidates,
   type Hosts,
   parseHosts,
@@ -27,10 +27,10 @@ import {
   type ResolverSettings,
   type Services,
 } from "./machine-files.ts";
-import { encodeQuery, recordTypes } from "./packets.ts";
-import { addressesAmong, type DnsMessage, readMessage } from "./read-message.ts";
+import { encodeDnsQuery, dnsRecordTypes } from "./packets.ts";
+import { addressesAmong, type DnsMessage, decodeDnsMessage } from "./read-message.ts";
 
-export interface NamesOptions extends DnsPorts {
+export interface DnsResolverOptions extends DnsPorts {
   /** Undefined if the file cannot be read. */
   readonly readText: (path: string) => Promise<string | undefined>;
   readonly host: Pick<Host, "hostname"> & { interfaces(): readonly { readonly address: string }[] };
@@ -57,8 +57,8 @@ interface Lookup {
   readonly found: Promise<readonly string[]>;
 }
 
-export class Names {
-  readonly #dependencies: NamesOptions;
+export class DnsResolver {
+  readonly #dependencies: DnsResolverOptions;
   readonly #hosts: MachineFile<Hosts>;
   readonly #settings: MachineFile<ResolverSettings>;
   readonly #services: MachineFile<Services>;
@@ -68,7 +68,7 @@ export class Names {
   readonly #silentSince = new Map<string, Millis>();
   #rotation = 0;
 
-  constructor(dependencies: NamesOptions) {
+  constructor(dependencies: DnsResolverOptions) {
     this.#dependencies = dependencies;
     this.#hosts = new MachineFile(dependencies, "/etc/hosts", parseHosts);
     this.#settings = new MachineFile(dependencies, "/etc/resolv.conf", (text) => ({
@@ -96,7 +96,7 @@ export class Names {
       const message = `lookup ${name}: a number with a leading zero may be decimal or octal. Leave the zeros out`;
       throw new AgentError("connection-refused", { message });
     }
-    const key = bare(name);
+    const key = canonicalDnsName(name);
     const here = (await this.#hosts.now()).get(key) ?? (/(^|\.)localhost$/.test(key) ? ["127.0.0.1", "::1"] : undefined);
     return this.#promisingFirst(here ?? (await unlessCancelled(this.#shared(name, key), cancel)));
   }
@@ -106,7 +106,7 @@ export class Names {
     const settings = await this.#settings.now();
     let failure = noSuchHost();
     for (const fullName of candidates(name, settings)) {
-      const reply = await this.#question(fullName, recordTypes.SRV, settings, cancel);
+      const reply = await this.#question(fullName, dnsRecordTypes.SRV, settings, cancel);
       if ("answers" in reply && reply.answers.some(({ kind }) => kind === "srv")) return reply;
       failure = "reason" in reply ? reply : noSuchHost(settings.servers[0]);
       if (codeOf(failure.reason) === "timeout") break;
@@ -165,7 +165,7 @@ export class Names {
         stop.abort(new AgentError("cancelled", { message: "the other family has answered" }));
         resolve({ addresses: found.flatMap((addresses) => addresses ?? []), failure });
       };
-      [recordTypes.A, recordTypes.AAAA].forEach((type, at) => {
+      [dnsRecordTypes.A, dnsRecordTypes.AAAA].forEach((type, at) => {
         void this.#question(name, type, settings, stop).then((answer) => {
           // Aliases need not be followed, because a recursive server answers with the whole chain.
           found[at] = "reason" in answer ? [] : addressesAmong(answer.answers);
@@ -181,7 +181,7 @@ export class Names {
 
   /** Asks one server after the other. Never rejects. */
   async #question(name: string, type: number, settings: ResolverSettings, cancel: Cancel): Promise<DnsMessage | Failure> {
-    const query = encodeQuery(name, type);
+    const query = encodeDnsQuery(name, type);
     if (query === undefined) return noSuchHost();
     const { timeout, attempts } = settings;
     const servers = this.#inOrder(settings);
@@ -198,7 +198,7 @@ export class Names {
         }
         this.#silentSince.delete(server.host);
         const rcode = (reply[3] as number) & 15;
-        if (rcode === rcodes.success) return readMessage(reply);
+        if (rcode === rcodes.success) return decodeDnsMessage(reply);
         if (rcode === rcodes.nameError) return noSuchHost(server);
         failure = { server, reason: new AgentError("connection-refused", { message: "server misbehaving" }) };
       }
@@ -272,14 +272,14 @@ function kindOf(address: string): Kind {
 
 /** A file that is read again after `fileAge`, and parsed again when it has changed. */
 class MachineFile<Content> {
-  readonly #dependencies: NamesOptions;
+  readonly #dependencies: DnsResolverOptions;
   readonly #path: string;
   readonly #parse: (text: string) => Content;
   #known: { readonly text: string; readonly content: Content } | undefined;
   #readAt: Millis = Number.NEGATIVE_INFINITY;
   #reading: Promise<Content> | undefined;
 
-  constructor(dependencies: NamesOptions, path: string, parse: (text: string) => Content) {
+  constructor(dependencies: DnsResolverOptions, path: string, parse: (text: string) => Content) {
     this.#dependencies = dependencies;
     this.#path = path;
     this.#parse = parse;

@@ -5,7 +5,7 @@ export const headerBytes = 12;
 export const labelBytesMax = 63;
 export const nameBytesMax = 255;
 
-export const recordTypes = { A: 1, PTR: 12, TXT: 16, AAAA: 28, SRV: 33, ANY: 255 } as const;
+export const dnsRecordTypes = { A: 1, PTR: 12, TXT: 16, AAAA: 28, SRV: 33, ANY: 255 } as const;
 
 /** 16 bits in network order. Bytes beyond the end of the message count as 0. */
 export function word(bytes: Bytes, at: number): number {
@@ -34,7 +34,7 @@ export function roomToSend(length: number): Bytes {
 }
 
 /** A query that asks for recursion. Undefined if no message can hold the name. Its ID is 0. */
-export function encodeQuery(name: string, type: number): Bytes | undefined {
+export function encodeDnsQuery(name: string, type: number): Bytes | undefined {
   const bytes: number[] = [0, 0, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0];
   for (const label of name === "" ? [] : name.split(".")) {
     const encoded = utf8(label);

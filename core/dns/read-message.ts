@@ -4,19 +4,19 @@
  */
 import { formatIp } from "../go/ip.ts";
 import { type Bytes, text } from "../types/bytes.ts";
-import { headerBytes, labelBytesMax, nameBytesMax, recordTypes, word } from "./packets.ts";
+import { headerBytes, labelBytesMax, nameBytesMax, dnsRecordTypes, word } from "./packets.ts";
 
 /** Names are in lower case, without the dot at the end. */
 export interface DnsMessage {
   readonly id: number;
   readonly isResponse: boolean;
   readonly questions: readonly { readonly name: string; readonly type: number }[];
-  readonly answers: readonly ReadRecord[];
+  readonly answers: readonly DecodedDnsRecord[];
   /** The authority and the additional section. */
-  readonly extras: readonly ReadRecord[];
+  readonly extras: readonly DecodedDnsRecord[];
 }
 
-export type ReadRecord = RecordData & { readonly name: string; readonly ttlSeconds: number };
+export type DecodedDnsRecord = RecordData & { readonly name: string; readonly ttlSeconds: number };
 
 type RecordData =
   | { readonly kind: "address"; readonly address: string }
@@ -32,10 +32,10 @@ const questionsMax = 256;
 const recordsMax = 2048;
 
 /** Never throws. Leaves out records of other types, and stops where the message is malformed. */
-export function readMessage(bytes: Bytes): DnsMessage {
+export function decodeDnsMessage(bytes: Bytes): DnsMessage {
   const questions: DnsMessage["questions"][number][] = [];
-  const answers: ReadRecord[] = [];
-  const extras: ReadRecord[] = [];
+  const answers: DecodedDnsRecord[] = [];
+  const extras: DecodedDnsRecord[] = [];
   const message = { id: word(bytes, 0), isResponse: word(bytes, 2) >= 0x8000, questions, answers, extras };
   let at = headerBytes;
   while (questions.length < word(bytes, 4)) {
@@ -58,22 +58,22 @@ export function readMessage(bytes: Bytes): DnsMessage {
   return message;
 }
 
-export function addressesAmong(records: readonly ReadRecord[]): readonly string[] {
+export function addressesAmong(records: readonly DecodedDnsRecord[]): readonly string[] {
   return records.flatMap((record) => (record.kind === "address" ? record.address : []));
 }
 
 /** `bytes` ends with the record. */
 function dataAt(bytes: Bytes, at: number, type: number): RecordData | undefined {
   const data = bytes.subarray(at);
-  if ((type === recordTypes.A && data.length === 4) || (type === recordTypes.AAAA && data.length === 16))
+  if ((type === dnsRecordTypes.A && data.length === 4) || (type === dnsRecordTypes.AAAA && data.length === 16))
     return { kind: "address", address: formatIp(data) as string };
-  if (type === recordTypes.TXT) return { kind: "txt", strings: stringsIn(data) };
-  if (type === recordTypes.PTR) {
+  if (type === dnsRecordTypes.TXT) return { kind: "txt", strings: stringsIn(data) };
+  if (type === dnsRecordTypes.PTR) {
     const target = nameAt(bytes, at);
     return target && { kind: "ptr", target: target.name };
   }
   // Priority, weight and port come before the target.
-  const target = type === recordTypes.SRV ? nameAt(bytes, at + 6) : undefined;
+  const target = type === dnsRecordTypes.SRV ? nameAt(bytes, at + 6) : undefined;
   return target && { kind: "srv", target: target.name, port: word(data, 4) };
 }
 

@@ -13,7 +13,7 @@
  */
 import type { Clock, Timer } from "../ports/clock.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
-import { between, type Random } from "../ports/random.ts";
+import { randomBetween, type Random } from "../ports/random.ts";
 import type { ByteStream, Streams } from "../ports/streams.ts";
 import type { Logger } from "../ports/telemetry.ts";
 import { CancelSource } from "../time/cancel-source.ts";
@@ -353,7 +353,7 @@ export class Link {
     }
     this.#kept = [];
     const backoff = Math.min(backoffMax, backoffMin * 2 ** Math.min(this.#failures++, 10));
-    this.#timer = this.#options.clock.after(between(this.#options.random, backoff / 2, backoff), () => void this.#dial());
+    this.#timer = this.#options.clock.after(randomBetween(this.#options.random, backoff / 2, backoff), () => void this.#dial());
   }
 
   /**

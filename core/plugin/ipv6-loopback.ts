@@ -1,6 +1,6 @@
 import type { ListenAddress } from "../config/config.ts";
 import type { Address, Logger } from "../ports/mod.ts";
-import { failedWith, messageOf } from "../types/errors.ts";
+import { hasErrorCode, messageOf } from "../types/errors.ts";
 
 /**
  * Calls `listen` for ::1 if one of an interface's `bound` addresses is 0.0.0.0. Clients of
@@ -16,7 +16,7 @@ export async function coverIpv6Loopback(
   const port = addresses.find(({ host }) => host === "0.0.0.0")?.port;
   if (port === undefined || addresses.some(({ host }) => host === "::1" || host === "::")) return;
   await listen({ host: "::1", port }).catch((error: unknown) => {
-    const level = failedWith(error, "address-in-use") ? "warn" : "debug";
+    const level = hasErrorCode(error, "address-in-use") ? "warn" : "debug";
     logger.log(level, "not listening at ::1, which clients of localhost try first", { error: messageOf(error) });
   });
 }

@@ -51,14 +51,14 @@ export type { CheckDefinition, ServiceDefinition } from "../definitions/definiti
 
 // The ports of the runtime: clock, random numbers, network, files, processes, logs, metrics.
 export type * from "../ports/mod.ts";
-export { below, between, formatAddress, shuffle, uuid } from "../ports/mod.ts";
+export { below, randomBetween, formatAddress, shuffle, uuid } from "../ports/mod.ts";
 export type { Certificates, Credential, Names, Validity } from "../ports/certificates.ts";
 export { pause } from "../ports/clock.ts";
 
 // Cancellation and timeouts.
 export { abortWith, CancelSource } from "../time/cancel-source.ts";
 export { withTimeout } from "../time/with-timeout.ts";
-export { type Cancel, clientGone, unlessCancelled } from "../types/cancel.ts";
+export { type Cancel, cancelledError, unlessCancelled } from "../types/cancel.ts";
 
 // Long work in short turns, so that other requests do not wait for it.
 export { inTurns, piecesInTurns, SharedTurns, Turns } from "../time/turns.ts";
@@ -82,10 +82,10 @@ export { goQuote } from "../go/text.ts";
 
 // Errors, bytes and plain data.
 export * from "../types/bytes.ts";
-export { AgentError, type ErrorCode, failedWith, messageOf, rejected, unreachable } from "../types/errors.ts";
+export { AgentError, type ErrorCode, hasErrorCode, messageOf, rejected, unreachable } from "../types/errors.ts";
 export type { EpochMillis, LogIndex, Millis, NodeId } from "../types/ids.ts";
 export { isObject, type Json, type JsonObject, type StringMap, withoutEmpty } from "../types/json.ts";
 export { joinKeyPath } from "../types/key-path.ts";
 export { oneLine } from "../types/one-line.ts";
-export { sameData } from "../types/same.ts";
+export { deepEqual } from "../types/same.ts";
 export { isSecureUrl } from "../types/secure-url.ts";

@@ -11,7 +11,7 @@
  *   mod.ts      `proconsul/plugin`
  */
 import type { Capability, Runtime } from "../ports/mod.ts";
-import type { Logger, MetricTap } from "../ports/telemetry.ts";
+import type { Logger, MetricListener } from "../ports/telemetry.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { Millis } from "../types/ids.ts";
 import type { AgentApi } from "../api/agent.ts";
@@ -117,7 +117,7 @@ export interface ExtensionPoint<Extension> {
 export const addressSources: ExtensionPoint<OpenSource> = { name: "address-sources" };
 
 /** The agent owns this point. It calls each extension with every measurement that it keeps. */
-export const metricSinks: ExtensionPoint<MetricTap> = { name: "metric-sinks" };
+export const metricSinks: ExtensionPoint<MetricListener> = { name: "metric-sinks" };
 
 /** `agent.on(node)` of an embedded agent uses the first extension. */
 export const repairApi: ExtensionPoint<RepairApi> = { name: "repair-api" };

@@ -83,7 +83,7 @@ export const leaderRoutines: ExtensionPoint<LeaderRoutine> = {
 /** Something that must be in the catalog before certain queries are answered. */
 export interface QueryPrerequisite {
   /** Called for every read, so it must be cheap. */
-  holdsBack(query: Query): boolean;
+  blocks(query: Query): boolean;
   /** A rejection is the answer to the query. */
   prepare(): Promise<void>;
 }
@@ -95,7 +95,7 @@ export const queryPrerequisites: ExtensionPoint<QueryPrerequisite> = { name: "se
  * Forbids every restore of a snapshot through this server, because the plugin owns the state. The
  * text is the message of the error `permission-denied`. Client agents ignore this point.
  */
-export const restoreRefusals: ExtensionPoint<string> = { name: "server.restore-refusals" };
+export const restoreBlockers: ExtensionPoint<string> = { name: "server.restore-refusals" };
 
 /**
  * A client agent awaits these before each connection to a server. Each must settle within

@@ -44,9 +44,9 @@ export type { Compression } from "./compression.ts";
 export type { Address } from "./net.ts";
 export { formatAddress, parseAddress } from "./net.ts";
 export type {
-  Command,
-  CommandEnd,
-  CommandResult,
+  ProcessCommand,
+  ProcessExit,
+  ProcessResult,
   GroupCommand,
   LiveCommand,
   ProcessRunner,
@@ -54,10 +54,20 @@ export type {
   RunningGroup,
 } from "./process-runner.ts";
 export type { Random } from "./random.ts";
-export { below, between, shuffle } from "./random.ts";
+export { below, randomBetween, shuffle } from "./random.ts";
 export type { FileStore, HardState, LogEntry, RaftStore, RaftWrite, SnapshotMeta, SnapshotStore, Storage } from "./storage.ts";
 export type { ByteStream, SecureStream, StreamListener, Streams, Tls, TlsOptions } from "./streams.ts";
-export type { Counter, Labels, LogFollow, Logger, LogLevel, Metrics, MetricsSettings, MetricTap, Sample } from "./telemetry.ts";
+export type {
+  Counter,
+  MetricLabels,
+  LogFollow,
+  Logger,
+  LogLevel,
+  Metrics,
+  MetricsSettings,
+  MetricListener,
+  Sample,
+} from "./telemetry.ts";
 export { noMetrics } from "./telemetry.ts";
 
 /**

@@ -7,7 +7,7 @@ export interface ProcessRunner {
    * Runs a command to its end, in its own process group. The whole group is killed at the timeout,
    * and when cancelled. Never rejects.
    */
-  run(command: Command, cancel?: Cancel): Promise<CommandResult>;
+  run(command: ProcessCommand, cancel?: Cancel): Promise<ProcessResult>;
   /**
    * Starts a command without a time limit, in this process's own group. Never throws: if the start
    * fails, `ended` reports it.
@@ -61,16 +61,16 @@ export interface RunningCommand {
    */
   signal(signal: "SIGINT" | "SIGTERM" | "SIGKILL"): void;
   /** Resolves when the command has ended and its output is complete. Never rejects. */
-  readonly ended: Promise<CommandEnd>;
+  readonly ended: Promise<ProcessExit>;
 }
 
-export type CommandEnd =
+export type ProcessExit =
   | { readonly kind: "exited"; readonly code: number }
   | { readonly kind: "signalled"; readonly signal: string }
   /** The command could not be started. The error has Go's message. */
   | { readonly kind: "failed"; readonly error: Error };
 
-export interface Command {
+export interface ProcessCommand {
   readonly argv: readonly [string, ...string[]];
   /** Added to the agent's own environment. */
   readonly env: Readonly<Record<string, string>>;
@@ -82,7 +82,7 @@ export interface Command {
   readonly stdin?: Bytes;
 }
 
-export type CommandResult =
+export type ProcessResult =
   | {
       readonly kind: "exited";
       readonly code: number;

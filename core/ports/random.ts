@@ -9,7 +9,7 @@ export interface Random {
 }
 
 /** A uniformly distributed fraction in [low, high). */
-export function between(random: Random, low: number, high: number): number {
+export function randomBetween(random: Random, low: number, high: number): number {
   return low + (random.uint32() / 4294967296) * (high - low);
 }
 

@@ -20,7 +20,7 @@ export interface LogFollow {
   follow(options: { readonly level: LogLevel; readonly json: boolean }, take: (line: string) => void): () => void;
 }
 
-export type Labels = Readonly<Record<string, string>>;
+export type MetricLabels = Readonly<Record<string, string>>;
 
 /**
  * Numbers about the agent, under Consul's names without their prefix ("raft.apply"). Get each
@@ -29,9 +29,9 @@ export type Labels = Readonly<Record<string, string>>;
  * series that has not been used for a while may be forgotten, and comes back with its next number.
  */
 export interface Metrics {
-  counter(name: string, labels?: Labels): Counter;
-  gauge(name: string, labels?: Labels): { set(value: number): void };
-  sample(name: string, labels?: Labels): Sample;
+  counter(name: string, labels?: MetricLabels): Counter;
+  gauge(name: string, labels?: MetricLabels): { set(value: number): void };
+  sample(name: string, labels?: MetricLabels): Sample;
   /**
    * Sets how series are named and which are kept, from now on. Left out where nothing can be set.
    */
@@ -65,7 +65,7 @@ export interface MetricsTotals {
 
 export interface MetricGauge {
   readonly name: string;
-  readonly labels: Labels;
+  readonly labels: MetricLabels;
   /** A 32-bit floating-point number. */
   readonly value: number;
 }
@@ -73,7 +73,7 @@ export interface MetricGauge {
 /** Sums up the numbers that a counter or a sample was given. `count` is how many there were. */
 export interface MetricAggregate {
   readonly name: string;
-  readonly labels: Labels;
+  readonly labels: MetricLabels;
   readonly count: number;
   readonly sum: number;
   readonly min: number;
@@ -113,10 +113,10 @@ export interface MetricsSettings {
    */
   readonly prometheusRetention: Millis;
   /** Called with each number that is kept, and with its full name. Must not throw. */
-  readonly tap?: MetricTap;
+  readonly tap?: MetricListener;
 }
 
-export type MetricTap = (kind: "counter" | "gauge" | "sample", name: string, labels: Labels, value: number) => void;
+export type MetricListener = (kind: "counter" | "gauge" | "sample", name: string, labels: MetricLabels, value: number) => void;
 
 const unheard: Counter & Sample & { set(value: number): void } = { add() {}, observe() {}, set() {} };
 

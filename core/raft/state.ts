@@ -6,7 +6,7 @@
  * first argument and change it in place. They put messages and notifications into `messages` and
  * `events`, and the `take…` methods of raft.ts hand these out.
  */
-import { between, type Random } from "../ports/random.ts";
+import { randomBetween, type Random } from "../ports/random.ts";
 import type { HardState } from "../ports/storage.ts";
 import { assert } from "../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../types/ids.ts";
@@ -222,7 +222,7 @@ export class RaftState {
   }
 
   drawSnapshotJitter(): void {
-    this.snapshotJitter = between(this.#snapshotRandom, 0, 1);
+    this.snapshotJitter = randomBetween(this.#snapshotRandom, 0, 1);
   }
 
   get isVoter(): boolean {
@@ -340,7 +340,7 @@ export class RaftState {
   drawElectionDeadline(timeout: Millis): void {
     if (!this.mayCampaign) this.electionDeadline = this.leader === undefined ? Number.POSITIVE_INFINITY : this.now + 2 * timeout;
     else if (this.isSoleVoter && !this.membership.othersVoteSince(this.log.committed, this.id)) this.electionDeadline = this.now;
-    else this.electionDeadline = this.now + between(this.random, timeout, 2 * timeout);
+    else this.electionDeadline = this.now + randomBetween(this.random, timeout, 2 * timeout);
   }
 
   /**

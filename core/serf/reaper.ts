@@ -1,5 +1,5 @@
 import type { Address } from "../ports/net.ts";
-import { below, between, type Random } from "../ports/random.ts";
+import { below, randomBetween, type Random } from "../ports/random.ts";
 import type { LogLevel } from "../ports/telemetry.ts";
 import type { Member } from "./member.ts";
 import type { Millis } from "../types/ids.ts";
@@ -85,7 +85,7 @@ export class Reaper {
     for (const member of this.#options.members.values()) if (member.status === "failed") failed.push(member);
     if (failed.length === 0) return;
     const alive = Math.max(1, this.#options.members.size - failed.length - this.#options.members.count("left"));
-    if (between(this.#options.random, 0, 1) > failed.length / alive) {
+    if (randomBetween(this.#options.random, 0, 1) > failed.length / alive) {
       this.#options.log("debug", "serf: forgoing reconnect for random throttling");
       return;
     }

@@ -11,7 +11,7 @@
  * has passed.
  */
 import type { Clock } from "../ports/clock.ts";
-import { type Cancel, clientGone } from "../types/cancel.ts";
+import { type Cancel, cancelledError } from "../types/cancel.ts";
 import { AgentError } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { type Deadline, Deadlines } from "./deadlines.ts";
@@ -70,7 +70,7 @@ export class Waiters<Entry extends Awaited<Entry, Wanted, Answer>, Wanted extend
 
   /** Returns an error if a new caller may not wait: `cancelled` or `rate-limited`. */
   refusal(cancel: Cancel | undefined): AgentError | undefined {
-    if (cancel?.aborted === true) return clientGone();
+    if (cancel?.aborted === true) return cancelledError();
     if (this.size < this.#max) return undefined;
     return new AgentError("rate-limited", { message: `Cannot wait: ${this.#max} blocking queries are waiting already` });
   }
@@ -84,7 +84,7 @@ export class Waiters<Entry extends Awaited<Entry, Wanted, Answer>, Wanted extend
       const onAbort = (): void => {
         this.free(waiter);
         this.#onCancelled(entry);
-        reject(clientGone());
+        reject(cancelledError());
       };
       const waiter = { entry, terms, deadline: terms.deadline, resolve, reject, onAbort, heapAt: -1 };
       entry.waiters.add(waiter);

@@ -15,7 +15,7 @@ import type { ByteStream, Logger, Runtime, SecureStream, Streams, Tls, TlsOption
 import { firstByte } from "../rpc/first-byte.ts";
 import type { TlsAcceptor } from "../rpc/tls-acceptor.ts";
 import { AgentError, assert, messageOf } from "../types/errors.ts";
-import { sameData } from "../types/same.ts";
+import { deepEqual } from "../types/same.ts";
 import { Expiry } from "./expiry.ts";
 import { identityOf, type Loaded, loadFiles, noFiles, pathsOf, requireNotExpired } from "./files.ts";
 import { meshRefusal, type Policy, policyOf, type PolicySources, refusalOf, type TlsProtocol } from "./policy.ts";
@@ -177,7 +177,7 @@ export class AgentTls {
     try {
       const loaded = await this.load(before.config);
       // A reload may have overtaken this reading.
-      if (this.#sources.loaded !== before || sameData(loaded, before)) return;
+      if (this.#sources.loaded !== before || deepEqual(loaded, before)) return;
       this.#change({ loaded });
       this.#logger.log("info", "Certificate files have changed, and are in use now");
     } catch (error) {
@@ -189,11 +189,11 @@ export class AgentTls {
 
   #change(change: Partial<PolicySources>): void {
     const sources = { ...this.#sources, ...change };
-    if (sameData(sources, this.#sources)) return;
+    if (deepEqual(sources, this.#sources)) return;
     const [before, after] = [this.#policy, policyOf(sources)];
     this.#sources = sources;
     this.#policy = after;
-    if (!sameData(before.dialing, after.dialing) || before.verifyServerHostname !== after.verifyServerHostname) this.#edition++;
+    if (!deepEqual(before.dialing, after.dialing) || before.verifyServerHostname !== after.verifyServerHostname) this.#edition++;
     this.expiry.follow(sources.loaded, sources.adopted?.identity);
     this.#onChange?.();
   }

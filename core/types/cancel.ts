@@ -9,7 +9,7 @@ export interface Cancel {
 }
 
 /** The error for a request whose client no longer waits. */
-export function clientGone(): AgentError {
+export function cancelledError(): AgentError {
   return new AgentError("cancelled", { message: "The client went away" });
 }
 

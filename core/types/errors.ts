@@ -54,7 +54,7 @@ export class AgentError extends Error {
 }
 
 /** Whether something that was thrown is an {@link AgentError} with this code. */
-export function failedWith(error: unknown, code: ErrorCode): boolean {
+export function hasErrorCode(error: unknown, code: ErrorCode): boolean {
   return error instanceof AgentError && error.code === code;
 }
 

@@ -19,7 +19,7 @@ const beyondAscii = /[\u0080-\uffff]/;
  * Returns the name in lower case, as Go's `strings.ToLower` does. The result has the same length,
  * and a prefix stays a prefix. Half a surrogate pair becomes U+FFFD, as it does in UTF-8.
  */
-export function foldedName(name: string): string {
+export function foldCase(name: string): string {
   // Most names need no change, and one look at them is quicker than the platform's calls.
   for (let at = 0; at < name.length; at++) {
     const code = name.charCodeAt(at);
@@ -33,7 +33,7 @@ function foldedUnicode(name: string): string {
 }
 
 export function sameName(left: string, right: string): boolean {
-  return left === right || foldedName(left) === foldedName(right);
+  return left === right || foldCase(left) === foldCase(right);
 }
 
 /** A map in which equal names are one key. Iteration gives each key as it was last set. */
@@ -53,7 +53,7 @@ export class NameMap<Value> implements ReadonlyMap<string, Value> {
   /** Returns the key that is equal to `name`, or `name` itself if there is none. */
   spellingOf(name: string): string {
     if (this.#values.has(name)) return name;
-    const folded = foldedName(name);
+    const folded = foldCase(name);
     return this.#spellings.get(folded) ?? (this.#values.has(folded) ? folded : name);
   }
 
@@ -68,7 +68,7 @@ export class NameMap<Value> implements ReadonlyMap<string, Value> {
   set(name: string, value: Value): void {
     if (!this.#values.has(name)) {
       this.delete(name);
-      const folded = foldedName(name);
+      const folded = foldCase(name);
       if (folded !== name) this.#spellings.set(folded, name);
     }
     this.#values.set(name, value);
@@ -76,7 +76,7 @@ export class NameMap<Value> implements ReadonlyMap<string, Value> {
 
   delete(name: string): boolean {
     const key = this.spellingOf(name);
-    this.#spellings.delete(foldedName(key));
+    this.#spellings.delete(foldCase(key));
     return this.#values.delete(key);
   }
 

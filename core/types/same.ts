@@ -3,12 +3,12 @@
  * member that is undefined counts as absent, but an absent map differs from an empty one, as in
  * Consul and in its JSON.
  */
-export function sameData(left: unknown, right: unknown): boolean {
+export function deepEqual(left: unknown, right: unknown): boolean {
   if (left === right) return true;
   if (typeof left !== "object" || typeof right !== "object" || left === null || right === null) return false;
   if (Array.isArray(left) || Array.isArray(right)) {
     if (!Array.isArray(left) || !Array.isArray(right) || left.length !== right.length) return false;
-    for (let at = 0; at < left.length; at++) if (!sameData(left[at], right[at])) return false;
+    for (let at = 0; at < left.length; at++) if (!deepEqual(left[at], right[at])) return false;
     return true;
   }
   return sameMembers(left as Members, right as Members);
@@ -21,7 +21,7 @@ function sameMembers(left: Members, right: Members): boolean {
   let unmatched = 0;
   for (const key of Object.keys(left)) {
     if (left[key] === undefined) continue;
-    if (!Object.hasOwn(right, key) || !sameData(left[key], right[key])) return false;
+    if (!Object.hasOwn(right, key) || !deepEqual(left[key], right[key])) return false;
     unmatched--;
   }
   for (const key of Object.keys(right)) if (right[key] !== undefined) unmatched++;

@@ -1,6 +1,6 @@
 /** HTTP requests of providers: bounded, repeated while a server throttles, with clear errors. */
 import { pause } from "../../core/ports/clock.ts";
-import { between, type HttpClientRequest, type HttpClientResponse, type Runtime } from "../../core/ports/mod.ts";
+import { randomBetween, type HttpClientRequest, type HttpClientResponse, type Runtime } from "../../core/ports/mod.ts";
 import { inTurns } from "../../core/time/turns.ts";
 import { type Bytes, text, utf8 } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
@@ -50,7 +50,7 @@ async function send(caller: Caller, request: ProviderRequest): Promise<HttpClien
       return send(caller, { ...redirected(request, location), redirectsMax: redirectsMax - 1 });
     const mayPass = [429, 500, 502, 503, 504].includes(answer.status) || request.isThrottled?.(answer) === true;
     // Agents that were started together must not come back together.
-    const delay = Math.max(1000 * Number(seconds) || 0, between(random, 0.5, 1) * firstDelay * 2 ** (attempt - 1));
+    const delay = Math.max(1000 * Number(seconds) || 0, randomBetween(random, 0.5, 1) * firstDelay * 2 ** (attempt - 1));
     if (!mayPass || attempt >= attemptsMax || delay > delayMax) return answer;
     await pause(clock, delay, caller.signal);
   }

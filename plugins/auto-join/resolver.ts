@@ -1,6 +1,6 @@
 /** The DNS servers that the providers `srv` and `dns` ask. */
 import { dnsPort } from "../../core/dns/machine-files.ts";
-import { Names } from "../../core/dns/names.ts";
+import { DnsResolver } from "../../core/dns/names.ts";
 import { parseSocketIp } from "../../core/go/ip.ts";
 import type { Address, Runtime } from "../../core/ports/mod.ts";
 import { text } from "../../core/types/bytes.ts";
@@ -15,15 +15,15 @@ export const serverKey: DiscoveryKey = {
 };
 
 /** With a `server`, the machine's hosts file and search domains play no part. */
-export async function openResolver(runtime: Runtime, server: string | undefined): Promise<Names> {
+export async function openResolver(runtime: Runtime, server: string | undefined): Promise<DnsResolver> {
   const { clock, crypto } = runtime;
   const host = need(runtime, "host");
   const ports = { clock, crypto, host, datagrams: need(runtime, "datagrams"), streams: need(runtime, "streams") };
-  const machine = new Names({ ...ports, readText: (path) => host.readFile(path).then(text, () => undefined) });
+  const machine = new DnsResolver({ ...ports, readText: (path) => host.readFile(path).then(text, () => undefined) });
   if (server === undefined) return machine;
   const named = parseServer(server);
   const servers = (await machine.resolve(named.host)).map((ip) => ({ host: ip, port: named.port }));
-  return new Names({ ...ports, readText: async () => undefined, settings: { servers, search: [] } });
+  return new DnsResolver({ ...ports, readText: async () => undefined, settings: { servers, search: [] } });
 }
 
 function parseServer(server: string): Address {

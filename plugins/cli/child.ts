@@ -2,7 +2,7 @@
  * Helpers for commands that run other programs: the command line, and the text for how a program
  * ended.
  */
-import type { CommandEnd } from "../../core/ports/process-runner.ts";
+import type { ProcessExit } from "../../core/ports/process-runner.ts";
 import { unreachable } from "../../core/types/errors.ts";
 import type { CliContext } from "./context.ts";
 
@@ -19,7 +19,7 @@ export function childArgv(
 }
 
 /** Describes a failure in the words of Go's os/exec. Returns undefined if the program succeeded. */
-export function exitProblem(end: CommandEnd): string | undefined {
+export function exitProblem(end: ProcessExit): string | undefined {
   switch (end.kind) {
     case "exited":
       return end.code === 0 ? undefined : `exit status ${end.code}`;

@@ -14,7 +14,7 @@ import {
   type AgentConfig,
   AgentError,
   below,
-  between,
+  randomBetween,
   CancelSource,
   type Certificates,
   type Clock,
@@ -98,7 +98,7 @@ export class AutoEncrypt {
         if (this.#stopping.aborted) return;
         this.#problem = messageOf(error);
         logger.log("error", "AutoEncrypt.Sign RPC failed", { addr: formatAddress(server), error: this.#problem });
-        await pause(clock, between(random, retry / 2, retry), this.#stopping);
+        await pause(clock, randomBetween(random, retry / 2, retry), this.#stopping);
         retry = Math.min(2 * retry, retryMax);
       }
     }
@@ -133,7 +133,7 @@ export class AutoEncrypt {
     const { clock, random } = this.#options;
     const cancel = this.#stopping;
     for (;;) {
-      await pause(clock, between(random, rootsInterval / 2, rootsInterval), cancel);
+      await pause(clock, randomBetween(random, rootsInterval / 2, rootsInterval), cancel);
       if (cancel.aborted || clock.monotonic() >= renewAt.monotonic || clock.wall() >= renewAt.wall) return;
       const read = await store.read<"caRoots">({ kind: "caRoots" }, { consistency: "stale", cancel }).catch(() => undefined);
       if (read?.answer.activeId !== rootId) return;

@@ -7,7 +7,7 @@ import {
   type ConfigEntry,
   type ConfigEntryRecord,
   entryKinds,
-  foldedKey,
+  caseInsensitiveKey,
   type Intention,
   intentionsKind,
   idOf,
@@ -63,7 +63,7 @@ async function bootstrap({ currentConfig, store, raft, logger }: ConfigEntryRout
 function copiedEntries(kinds: readonly string[], onOmitted?: (kind: string) => void): CopiedList<"configEntries"> {
   return {
     query: { kind: "configEntries", entryKinds: kinds },
-    keyOf: ({ entry: { Kind, Name } }) => foldedKey(Kind, Name),
+    keyOf: ({ entry: { Kind, Name } }) => caseInsensitiveKey(Kind, Name),
     commandsFor({ changed, gone }) {
       for (const { entry } of changed) if (!isEntryKind(entry.Kind)) onOmitted?.(entry.Kind);
       const ordered = (records: readonly ConfigEntryRecord[]) => foundationsFirst(records.map(({ entry }) => entry));

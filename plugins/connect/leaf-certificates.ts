@@ -12,11 +12,11 @@ import type { ServiceId } from "../../core/agent/extension.ts";
 import {
   type AgentApi,
   AgentError,
-  between,
+  randomBetween,
   type Blocking,
   BoundedMap,
-  clientGone,
-  failedWith,
+  cancelledError,
+  hasErrorCode,
   type CacheMeta,
   type Millis,
   FairSemaphore,
@@ -103,7 +103,7 @@ export class LeafCertificates {
           });
       });
     }
-    throw clientGone();
+    throw cancelledError();
   }
 
   #holder(id: ServiceId, token: string): Holder {
@@ -157,9 +157,9 @@ export class LeafCertificates {
       try {
         return await this.#ca.sign(request, where);
       } catch (error) {
-        if (attempt === attemptsMax || !failedWith(error, "rate-limited")) throw error;
+        if (attempt === attemptsMax || !hasErrorCode(error, "rate-limited")) throw error;
       }
-      await new Promise<void>((resolve) => clock.after(between(random, 0, busyPauseMax), resolve));
+      await new Promise<void>((resolve) => clock.after(randomBetween(random, 0, busyPauseMax), resolve));
     }
   }
 }

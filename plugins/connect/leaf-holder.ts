@@ -1,7 +1,7 @@
 /** Holds one certificate, and decides when the next one is due. */
 import {
   AgentError,
-  between,
+  randomBetween,
   type EpochMillis,
   messageOf,
   type Millis,
@@ -63,7 +63,7 @@ export class Holder {
     const held = this.#held;
     if (held !== undefined && held.rootId !== activeId && !held.isSuperseded) {
       held.isSuperseded = true;
-      held.renewAt = Math.min(held.renewAt, clock.monotonic() + between(random, 0, spread()));
+      held.renewAt = Math.min(held.renewAt, clock.monotonic() + randomBetween(random, 0, spread()));
     }
     if (held !== undefined && clock.monotonic() < held.renewAt && clock.wall() < held.renewAtWall) return held;
     this.#renewing ??= this.#renew(activeId).finally(() => {
@@ -84,7 +84,7 @@ export class Holder {
       const held = this.#held;
       if (held === undefined || clock.wall() >= held.leaf.notAfter) throw error;
       logger.log("warn", "cannot renew a certificate, which is still valid", { uri: held.leaf.uri, error: messageOf(error) });
-      held.renewAt = clock.monotonic() + Math.min(held.leaf.notAfter - clock.wall(), between(random, retryMin, retryMax));
+      held.renewAt = clock.monotonic() + Math.min(held.leaf.notAfter - clock.wall(), randomBetween(random, retryMin, retryMax));
       held.renewAtWall = held.leaf.notAfter;
       return held;
     }
@@ -96,5 +96,5 @@ export class Holder {
  * machine's clock may differ from the signer's.
  */
 export function renewalDelay({ notBefore, notAfter }: Validity, random: Random): Millis {
-  return ((notAfter - notBefore) * between(random, 600, 900)) / 1000;
+  return ((notAfter - notBefore) * randomBetween(random, 600, 900)) / 1000;
 }

@@ -14,7 +14,7 @@
  * server. So central service configuration works without this plugin.
  */
 import {
-  admit,
+  authorizeRequest,
   caRoots,
   checkBootstrapEntries,
   discoveryChain,
@@ -101,8 +101,8 @@ function withPermissions(agent: AgentApi, ca: CaApi): CaApi {
   const { operate } = permissionsTo;
   return {
     // The signer demands the permission for the identity in the request.
-    sign: async (request, where = {}) => ca.sign(request, await admit(agent, where, [])),
-    configuration: async (where) => ca.configuration(await admit(agent, where, operate)),
-    configure: async (configuration, where = {}) => ca.configure(configuration, await admit(agent, where, operate)),
+    sign: async (request, where = {}) => ca.sign(request, await authorizeRequest(agent, where, [])),
+    configuration: async (where) => ca.configuration(await authorizeRequest(agent, where, operate)),
+    configure: async (configuration, where = {}) => ca.configure(configuration, await authorizeRequest(agent, where, operate)),
   };
 }

@@ -14,7 +14,7 @@ import {
   type ItemOf,
   type LogIndex,
   type QueryOf,
-  sameData,
+  deepEqual,
   type StoreApi,
   Turns,
 } from "../../core/plugin/mod.ts";
@@ -58,7 +58,7 @@ export function tableCopy<Kind extends ListKind>(
     const changed: ItemOf<Kind>[] = [];
     for (const row of theirs.answer as readonly ItemOf<Kind>[]) {
       const key = list.keyOf(row);
-      if (!sameData(contentOf(unmatched.get(key)), contentOf(row))) changed.push(row);
+      if (!deepEqual(contentOf(unmatched.get(key)), contentOf(row))) changed.push(row);
       unmatched.delete(key);
       if (turns.over) await turns.next();
     }

@@ -16,7 +16,7 @@ import { stalenessOf } from "../../core/api/cache.ts";
 import { type Consistency, type Shared, viewStalenessMax } from "../../core/api/store.ts";
 import type { Clock, Counter, Logger, Metrics } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
-import { failedWith, messageOf } from "../../core/types/errors.ts";
+import { hasErrorCode, messageOf } from "../../core/types/errors.ts";
 import type { Steps } from "../../core/types/steps.ts";
 import { type MaybePromise, then } from "./maybe-promise.ts";
 import { encodedMeta, ServiceView } from "./instances.ts";
@@ -117,7 +117,8 @@ export class CatalogReads {
     if (through === undefined || !(view instanceof Promise)) return view;
     // These lists are denied without `service:read`. SERVFAIL would make resolvers ask again.
     return view.catch((error: unknown) => {
-      if (failedWith(error, "permission-denied") && !messageOf(error).endsWith(unknownToken().message)) return this.#noInstances;
+      if (hasErrorCode(error, "permission-denied") && !messageOf(error).endsWith(unknownToken().message))
+        return this.#noInstances;
       throw error;
     });
   }
@@ -181,7 +182,7 @@ export class CatalogReads {
         if (!this.#tooStale(first.meta.lastContact, settings)) return first.answer;
         return (await executor.execute(execution, { ...options, consistency: "default" })).answer;
       } catch (error) {
-        if (failedWith(error, "not-found")) return undefined;
+        if (hasErrorCode(error, "not-found")) return undefined;
         throw error;
       }
     };

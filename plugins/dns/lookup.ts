@@ -11,7 +11,7 @@ import type { Clock, Random } from "../../core/ports/mod.ts";
 import { below } from "../../core/ports/random.ts";
 import { inTurns } from "../../core/time/turns.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
-import { AgentError, failedWith, unreachable } from "../../core/types/errors.ts";
+import { AgentError, hasErrorCode, unreachable } from "../../core/types/errors.ts";
 import { finish } from "../../core/types/steps.ts";
 import { CatalogReads, type CatalogReadsOptions, type DottedNames, isOwn } from "./catalog-reads.ts";
 import { type MaybePromise, then } from "./maybe-promise.ts";
@@ -169,7 +169,8 @@ export class Lookup {
   /** The answer for a name without records. It is missing only if it is known to be. */
   #withoutRecords(exists: MaybePromise<boolean>, settings: Settings): MaybePromise<Outcome> {
     // After a wrong NXDOMAIN, a resolver would deny every name below this one.
-    const mayExist = (error: unknown): boolean => !failedWith(error, "permission-denied") && !failedWith(error, "no-datacenter");
+    const mayExist = (error: unknown): boolean =>
+      !hasErrorCode(error, "permission-denied") && !hasErrorCode(error, "no-datacenter");
     return then(exists instanceof Promise ? exists.catch(mayExist) : exists, (isFound) =>
       isFound ? this.#withSoaWhenEmpty(nothing, settings) : this.missing(settings),
     );

@@ -20,7 +20,7 @@ import { coverIpv6Loopback } from "../../core/plugin/ipv6-loopback.ts";
 import type { ListenAddress } from "../../core/config/config.ts";
 import { type Lifecycle, type Plugin, type PluginContext, queryExecutors } from "../../core/plugin/plugin.ts";
 import type { Address, ByteStream, Datagrams, DatagramSocket, Packet, StreamListener } from "../../core/ports/mod.ts";
-import { AgentError, assert, failedWith } from "../../core/types/errors.ts";
+import { AgentError, assert, hasErrorCode } from "../../core/types/errors.ts";
 import { Lookup } from "./lookup.ts";
 import { Recursors } from "./recursors.ts";
 import { DnsServer } from "./server.ts";
@@ -117,7 +117,7 @@ async function openBoth(
       return [udp, await open.tcp({ host: at.host, port: udp.local.port })];
     } catch (error) {
       await udp.close();
-      const anotherMayBeFree = at.port === 0 && failedWith(error, "address-in-use");
+      const anotherMayBeFree = at.port === 0 && hasErrorCode(error, "address-in-use");
       if (!anotherMayBeFree || attempt === portAttemptsMax) throw error;
     }
   }

@@ -3,7 +3,7 @@
  * the client's own transport. Answers are forwarded unchanged.
  */
 import { askServer, type DnsPorts, type DnsRequest } from "../../core/dns/exchange.ts";
-import { copyOf, encodeQuery } from "../../core/dns/packets.ts";
+import { copyOf, encodeDnsQuery } from "../../core/dns/packets.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import { type Clock, type Logger, type Metrics, type Random, shuffle, type Streams } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
@@ -84,7 +84,7 @@ export class Recursors {
 
   /** The answers of the first recursor that has an answer at all. */
   async #records(name: string, type: number, settings: Settings): Promise<readonly DnsRecord[]> {
-    const query = encodeQuery(name, type);
+    const query = encodeDnsQuery(name, type);
     if (query === undefined) return [];
     for (const recursor of this.#inOrder(settings)) {
       const request = { query, questionEnd: query.length, transport: "either" } as const;

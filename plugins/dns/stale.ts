@@ -3,11 +3,11 @@ import type { AgentApi } from "../../core/api/agent.ts";
 import type { CheckedInstance } from "../../core/catalog/model/records.ts";
 import type { Clock } from "../../core/ports/mod.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { sameData } from "../../core/types/same.ts";
+import { deepEqual } from "../../core/types/same.ts";
 import type { DnsQuery } from "./message.ts";
 import { type DnsRecord, rcodes } from "./records.ts";
 import type { Sections } from "./writer.ts";
-import { foldedName } from "../../core/types/names.ts";
+import { foldCase } from "../../core/types/names.ts";
 
 /**
  * In seconds. RFC 8767 demands more than 0, and suggests 30. This is less, because gossip goes on
@@ -64,17 +64,17 @@ export class LocalHealth {
     const { cluster, local, config } = this.#agent;
     const failedNodes = cluster
       .members("lan")
-      .flatMap(({ name, status }) => (status === "failed" || status === "left" ? [foldedName(name)] : []));
+      .flatMap(({ name, status }) => (status === "failed" || status === "left" ? [foldCase(name)] : []));
     const isFailing = (status: string): boolean => status === "critical" || (config.dns.onlyPassing && status !== "passing");
     const failing = new Set(
       [...local.checks.values()].flatMap(({ check }) => (isFailing(check.status) ? [check.serviceId] : [])),
     );
     const healthyHere = failing.has("") ? [] : [...local.services.keys()].filter((id) => !failing.has(id));
-    if (sameData(this.#known, { failedNodes, healthyHere })) return this.#isUp;
+    if (deepEqual(this.#known, { failedNodes, healthyHere })) return this.#isUp;
     this.#known = { failedNodes, healthyHere };
     const [failed, healthy] = [new Set(failedNodes), new Set(healthyHere)];
     this.#isUp = ({ node, service }) =>
-      node.node === config.nodeName ? healthy.has(service.id) : !failed.has(foldedName(node.node));
+      node.node === config.nodeName ? healthy.has(service.id) : !failed.has(foldCase(node.node));
     return this.#isUp;
   }
 }

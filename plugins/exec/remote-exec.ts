@@ -13,7 +13,7 @@ import {
   type AgentTokensApi,
   type Bytes,
   type Clock,
-  type CommandEnd,
+  type ProcessExit,
   concat,
   emptyBytes,
   fromBase64,
@@ -267,7 +267,7 @@ function argvOf({ args }: Job, shell: string, script: string): readonly [string,
   return ["/bin/sh", "-c", 'exec "$0" "$@" 2>&1', shell, "-c", script];
 }
 
-function codeOf(end: CommandEnd): number {
+function codeOf(end: ProcessExit): number {
   switch (end.kind) {
     case "exited":
       return end.code;

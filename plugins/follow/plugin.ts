@@ -6,7 +6,7 @@
  *
  * The agent is a `snapshot_copy`, so its clients cannot write. settings.ts reads the configuration.
  */
-import { queryPrerequisites, restoreRefusals } from "../../core/agent/extension.ts";
+import { queryPrerequisites, restoreBlockers } from "../../core/agent/extension.ts";
 import { AgentError, type Millis, type Plugin, parseDuration } from "../../core/plugin/mod.ts";
 import { type HttpMiddleware, httpMiddleware } from "../http/extension.ts";
 import { Origin } from "./origin.ts";
@@ -32,10 +32,10 @@ export const followPlugin: Plugin<FollowSettings | undefined> = {
     const origin = new Origin(settings, runtime.httpClient, agent.config.datacenter);
     const replica = new Replica({ settings, origin, server, runtime, logger });
     extend(httpMiddleware, { path: "/v1/*", handler: guard(replica) });
-    extend(restoreRefusals, restoreRefusal);
+    extend(restoreBlockers, restoreRefusal);
     // DNS and readers in this process do not pass through the middleware.
     extend(queryPrerequisites, {
-      holdsBack: () => !replica.isReadable,
+      blocks: () => !replica.isReadable,
       async prepare() {
         const refusal = await replica.refusal();
         if (refusal !== undefined) throw new AgentError("no-leader", { message: refusal });

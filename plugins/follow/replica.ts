@@ -9,10 +9,10 @@
 import type { ServerContext } from "../../core/agent/extension.ts";
 import {
   AgentError,
-  between,
+  randomBetween,
   CancelSource,
   type EpochMillis,
-  failedWith,
+  hasErrorCode,
   inTurns,
   type Logger,
   type Millis,
@@ -173,7 +173,7 @@ export class Replica {
       const batch = await origin
         .read(stream, needsState ? undefined : known, waits, this.#cancel)
         .catch(async (error: unknown) => {
-          if (failedWith(error, "permission-denied")) await this.#remove(stream, at);
+          if (hasErrorCode(error, "permission-denied")) await this.#remove(stream, at);
           throw error;
         });
       if (batch.cursor.permissions === "changed") {
@@ -218,7 +218,7 @@ export class Replica {
         if (!this.#failures.has(at)) logger.log("error", "Cannot follow the origin", { error: reason });
         this.#failures.set(at, reason);
         this.#starting.delete(at);
-        await pause(runtime.clock, between(runtime.random, delay / 2, delay), this.#cancel);
+        await pause(runtime.clock, randomBetween(runtime.random, delay / 2, delay), this.#cancel);
         delay = Math.min(2 * delay, retryMax);
       }
     }

@@ -1,5 +1,5 @@
 /** Turns the origin's changes into the operations that give this server's catalog the same rows. */
-import { type Catalog, foldedKey, foldedName } from "../../core/agent/extension.ts";
+import { type Catalog, caseInsensitiveKey, foldCase } from "../../core/agent/extension.ts";
 import {
   type Change,
   emptyBytes,
@@ -8,7 +8,7 @@ import {
   type ServiceFields,
   type Steps,
   type StringMap,
-  sameData,
+  deepEqual,
   type TxnOp,
 } from "../../core/plugin/mod.ts";
 import type { FollowSettings } from "./settings.ts";
@@ -60,7 +60,7 @@ export function affectsOtherRows({ Kind: kind, Before: before, After: after }: W
 /** A check keeps the former name of a renamed service, so its name alone cannot select it. */
 function hasServiceOf(catalog: Catalog, { Node: node, ServiceID: serviceId }: Wire): boolean {
   const { answer } = catalog.evaluate<"nodeServices">({ kind: "nodeServices", node });
-  return answer?.services.some(({ id }) => foldedKey(id) === foldedKey(serviceId)) === true;
+  return answer?.services.some(({ id }) => caseInsensitiveKey(id) === caseInsensitiveKey(serviceId)) === true;
 }
 
 /** The last state of each changed row. Applying it twice does no harm. A state has no `held`. */
@@ -119,13 +119,13 @@ export function inOrder(operations: Operations): readonly TxnOp[] {
 }
 
 const deleting = (op: TxnOp): TxnOp => ({ ...op, verb: "delete", ...(op.on === "kv" && { value: emptyBytes }) });
-const nodeId = (node: string): string => `node ${foldedKey(node)}`;
-const serviceId = (node: string, id: string): string => `service ${foldedKey(node, id)}`;
+const nodeId = (node: string): string => `node ${caseInsensitiveKey(node)}`;
+const serviceId = (node: string, id: string): string => `service ${caseInsensitiveKey(node, id)}`;
 
 function idOf(op: TxnOp): string {
   if (op.on === "kv") return `key ${op.key}`;
   if (op.on === "node") return nodeId(op.node.node);
-  return op.on === "service" ? serviceId(op.node, op.service.id) : `check ${foldedKey(op.node, op.check.checkId)}`;
+  return op.on === "service" ? serviceId(op.node, op.service.id) : `check ${caseInsensitiveKey(op.node, op.check.checkId)}`;
 }
 
 function parentsOf(op: TxnOp): readonly string[] {
@@ -148,12 +148,12 @@ function isHeld(op: TxnOp, held: TxnOp): boolean {
   const fieldsOf = (of: TxnOp): object =>
     of.on === "kv" ? of : of.on === "node" ? of.node : of.on === "check" ? of.check : of.service;
   const stored = fieldsOf(held) as Readonly<Record<string, unknown>>;
-  return Object.entries(fieldsOf(op)).every(([name, value]) => name === "modifyIndex" || sameData(value, stored[name]));
+  return Object.entries(fieldsOf(op)).every(([name, value]) => name === "modifyIndex" || deepEqual(value, stored[name]));
 }
 
 /** The operation that sets a record of the origin. Undefined if the record is not selected. */
 function settingOf(kind: string, wire: Wire, { kvPrefixes, services }: FollowSettings, held?: Catalog): TxnOp | undefined {
-  const isSelected = (service: string) => services.includes("*") || services.includes(foldedName(service));
+  const isSelected = (service: string) => services.includes("*") || services.includes(foldCase(service));
   if (kind === "key") return kvPrefixes.some((prefix) => wire.Key.startsWith(prefix)) ? keyOf(wire) : undefined;
   if (kind === "node") return nodeOf(wire);
   if (kind === "service" && isSelected(wire.Service))

@@ -1,5 +1,5 @@
 /** The block `follow` of the configuration. */
-import { foldedName } from "../../core/agent/extension.ts";
+import { foldCase } from "../../core/agent/extension.ts";
 import { AgentError, isObject, isSecureUrl, type Json } from "../../core/plugin/mod.ts";
 
 export interface FollowSettings {
@@ -25,7 +25,7 @@ export function parseSettings(section: unknown): FollowSettings | undefined {
   if (typeof token !== "string" || !/^[!-~]*$/.test(token)) throw invalid("token must be ASCII text without spaces");
   const prefixes = textsOf(kv_prefixes, "kv_prefixes");
   if (prefixes.some((prefix) => prefix.startsWith("/"))) throw invalid("kv_prefixes must not begin with a slash");
-  const names = textsOf(services, "services").map(foldedName);
+  const names = textsOf(services, "services").map(foldCase);
   if (names.some((name) => name === "" || (name !== "*" && name.includes("*"))))
     throw invalid('services takes whole names, or "*" for all');
   if (prefixes.length + names.length === 0)

@@ -7,7 +7,7 @@ import {
   type ByteStream,
   type Clock,
   type ErrorCode,
-  failedWith,
+  hasErrorCode,
   type Http2,
   type Http2Stream,
   type Millis,
@@ -56,7 +56,7 @@ async function answerOf(stream: Http2Stream): Promise<Bytes> {
     for await (const message of messagesOf(stream, answerBytesMax)) answer = message;
   } catch (error) {
     // The status may have arrived before the end, and says more.
-    if (!failedWith(error, "connection-closed")) throw error;
+    if (!hasErrorCode(error, "connection-closed")) throw error;
   }
   const status = headerIn(stream.headers, "grpc-status");
   if (status === String(code.ok) && answer !== undefined) return answer;

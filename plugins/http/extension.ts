@@ -28,7 +28,7 @@ export {
   readParameters,
   type ReadParameters,
   refuseNamespace,
-  writeOptions,
+  parseWriteOptions,
 } from "./query.ts";
 export { requiredName } from "./routes/selection.ts";
 

@@ -117,7 +117,7 @@ export function readDatacenter(request: HttpRequest, agent: AgentApi): string | 
 }
 
 /** Reads the datacenter and the token of a write. */
-export function writeOptions(request: HttpRequest, agent: AgentApi): WriteOptions {
+export function parseWriteOptions(request: HttpRequest, agent: AgentApi): WriteOptions {
   const datacenter = readDatacenter(request, agent);
   const token = readToken(request);
   return {

@@ -3,7 +3,7 @@ import {
   type AclCommand,
   type AgentIdentity,
   agentTokenAccessor,
-  foldedName,
+  foldCase,
   type JoinCodeUse,
   newAgentToken,
   type ServerContext,
@@ -32,10 +32,10 @@ export class ClientTokens {
   /** Returns false if another node has the name. The catalog must be fresh. */
   async issue(use: JoinCodeUse): Promise<boolean> {
     const { catalog, config, members } = this.#options;
-    const name = foldedName(use.node);
+    const name = foldCase(use.node);
     const isTaken =
       catalog.evaluate<"nodeInfo">({ kind: "nodeInfo", node: name }).answer !== undefined ||
-      members.members("lan").some((member) => foldedName(member.name) === name) ||
+      members.members("lan").some((member) => foldCase(member.name) === name) ||
       this.#find("server", name) !== undefined;
     if (isTaken) return false;
     if (this.#find("client", name) === undefined) {

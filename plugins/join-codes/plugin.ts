@@ -6,7 +6,14 @@
  *
  * core/catalog/model/join-code-records.ts has the invariants.
  */
-import { admit, defaultTerms, type JoinCodeTerms, permissionsTo, rpcMethods, termsFault } from "../../core/agent/extension.ts";
+import {
+  authorizeRequest,
+  defaultTerms,
+  type JoinCodeTerms,
+  permissionsTo,
+  rpcMethods,
+  termsFault,
+} from "../../core/agent/extension.ts";
 import { AgentError, parseDuration, type Permission, type Plugin, type PluginContext } from "../../core/plugin/mod.ts";
 import {
   emptyReply,
@@ -16,7 +23,7 @@ import {
   jsonReply,
   HttpError,
   type Route,
-  writeOptions,
+  parseWriteOptions,
 } from "../http/extension.ts";
 import { enroll } from "./enroll.ts";
 import { ServerIssuer } from "./issuer.ts";
@@ -41,7 +48,7 @@ function joinCodeRoutes({ agent, rpc }: PluginContext<undefined>): readonly Rout
       throw new HttpError(400, "Only the agents of a datacenter manage its join codes. Ask one of them");
   };
   const admitted = (request: HttpRequest, permissions: readonly Permission[]) =>
-    admit(agent, { token: writeOptions(request, agent).token ?? "" }, permissions);
+    authorizeRequest(agent, { token: parseWriteOptions(request, agent).token ?? "" }, permissions);
   const create = async (request: HttpRequest) => {
     const terms = readTerms(request);
     const options = await admitted(request, permissionsToCreate);

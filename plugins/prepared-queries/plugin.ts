@@ -5,7 +5,7 @@
  *
  *   routes.ts, DNS ──► on a server: executor.ts ◄── wire.ts ◄── client agents, other datacenters
  */
-import { admit, type QueryExecutor, queryExecutors, rpcMethods } from "../../core/agent/extension.ts";
+import { authorizeRequest, type QueryExecutor, queryExecutors, rpcMethods } from "../../core/agent/extension.ts";
 import type { Plugin } from "../../core/plugin/mod.ts";
 import { apiContext, httpRoutes } from "../http/extension.ts";
 import { ServerExecutor } from "./executor.ts";
@@ -23,7 +23,7 @@ export const preparedQueriesPlugin: Plugin = {
     const executor: QueryExecutor = {
       execute: (execution, options) =>
         agent.store.counted(async () => {
-          const admitted = await admit(agent, options, []);
+          const admitted = await authorizeRequest(agent, options, []);
           if (local !== undefined) return local.execute(execution, admitted);
           return rpc.callForList(executeCall(execution, agent.config, admitted.datacenter), admitted);
         }),

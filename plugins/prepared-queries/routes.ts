@@ -35,7 +35,7 @@ import {
   struct,
   uint64,
   unknownMeta,
-  writeOptions,
+  parseWriteOptions,
 } from "../http/extension.ts";
 import { execute, explain, type QueryContext, readExecution } from "./execute-route.ts";
 
@@ -133,7 +133,7 @@ async function create(context: ApiContext, request: HttpRequest): Promise<HttpRe
 }
 
 function change({ agent, crypto }: ApiContext, request: HttpRequest, operation: string, fields: DecodedFields): Promise<string> {
-  return changeQuery({ store: agent.store, crypto }, operation, queryFrom(fields), writeOptions(request, agent));
+  return changeQuery({ store: agent.store, crypto }, operation, queryFrom(fields), parseWriteOptions(request, agent));
 }
 
 function readQuery(request: HttpRequest): Promise<DecodedFields> {

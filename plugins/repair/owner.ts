@@ -2,7 +2,7 @@
 import {
   checkPermission,
   confirmingRemoval,
-  foldedKey,
+  caseInsensitiveKey,
   keepFront,
   nodePermission,
   type Rpc,
@@ -14,14 +14,14 @@ import {
   type AgentConfig,
   AgentError,
   actionOf,
-  failedWith,
+  hasErrorCode,
   goQuote,
   type Logger,
   ownRequest,
   type Permission,
   type Repair,
   type Repaired,
-  sameData,
+  deepEqual,
   unreachable,
 } from "../../core/plugin/mod.ts";
 import { isBlocked, mayWrite } from "../http/extension.ts";
@@ -67,7 +67,7 @@ async function carryOutIfAllowed(owner: Owner, repair: Repair, isAllowed: IsAllo
   const needed = isAllowed === undefined ? permissionFor(owner, repair) : await confirmedPermission(owner, repair, isAllowed);
   if (repair.enable === true) await requireOwnToken(owner, repair, needed);
   const { at, runs } = await carryOut(owner, repair, "", () => {
-    if (!sameData(permissionFor(owner, repair), needed))
+    if (!deepEqual(permissionFor(owner, repair), needed))
       throw refused(owner, `${goQuote(repair.id)} was replaced meanwhile. Try again`);
   });
   if (method !== "GET")
@@ -80,7 +80,7 @@ function refusalOf(config: AgentConfig, repair: Repair): string | undefined {
   const { method, path } = ownRequest(repair);
   const { node, via = [] } = repair;
   // This agent may have taken over the address of a member that the caller still holds to be alive.
-  if (foldedKey(node) !== foldedKey(config.nodeName)) return `the request is meant for ${goQuote(node)}`;
+  if (caseInsensitiveKey(node) !== caseInsensitiveKey(config.nodeName)) return `the request is meant for ${goQuote(node)}`;
   if (config.disableRemoteRepair) return "disable_remote_repair is set, so only its own HTTP API can do this";
   if (isBlocked(config, path)) return `its block_endpoints cover ${path}`;
   const forbidden = (via.length > 0 ? via : ["an unknown address"]).find((address) => !mayWrite(config, method, address));
@@ -121,7 +121,7 @@ async function requireOwnToken(owner: Owner, { kind, id }: Repair, needed: Permi
     const { authorizer } = await owner.rpc.acl.resolve(service === undefined ? tokens.get("agent") : tokenOf(service, tokens));
     if (authorizer.decide(needed).isAllowed) return;
   } catch (error) {
-    if (!failedWith(error, "permission-denied")) throw error;
+    if (!hasErrorCode(error, "permission-denied")) throw error;
   }
   const remedy =
     service === undefined ? "Run `consul acl set-agent-token agent` there" : "Register the service with such a token";

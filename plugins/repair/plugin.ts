@@ -22,7 +22,7 @@ import {
   readEnable,
   refuseNamespace,
   runsJson,
-  writeOptions,
+  parseWriteOptions,
 } from "../http/extension.ts";
 import { Repairs } from "./repair.ts";
 import { redemptionMethod, repairMethod } from "./wire.ts";
@@ -62,7 +62,7 @@ async function serve(agent: AgentApi, repairs: Repairs, request: HttpRequest): P
       via: isOnThisMachine(request.from.host) ? [] : [request.from.host],
       sparesCatalog: isBlocked(agent.config, "/v1/catalog/deregister"),
     },
-    writeOptions(request, agent),
+    parseWriteOptions(request, agent),
   );
   return jsonReply(runs === undefined ? `{"At":"${at}"}` : runsJson(runs), isPretty(request, agent));
 }

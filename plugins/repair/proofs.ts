@@ -13,11 +13,11 @@ import {
   actionOf,
   type Caller,
   type Crypto,
-  failedWith,
+  hasErrorCode,
   type NodeId,
   type Permission,
   type Repair,
-  sameData,
+  deepEqual,
   uuid,
 } from "../../core/plugin/mod.ts";
 
@@ -87,7 +87,7 @@ export class Proofs {
   /** True if the proof was issued for this repair, is unused, and its token has the permission. */
   redeem({ proof, repair, service }: Redemption): boolean {
     const pending = this.#pending.get(proof.secret);
-    if (pending === undefined || !sameData(effectOf(repair), effectOf(pending.repair))) return false;
+    if (pending === undefined || !deepEqual(effectOf(repair), effectOf(pending.repair))) return false;
     this.#pending.delete(proof.secret);
     if (service === undefined) return true;
     const action = actionOf(repair);
@@ -104,7 +104,7 @@ export class Proofs {
       // exists.
       const seesAll =
         authorizer.allowsAll("node", "read") && (repair.kind === "maintenance" || authorizer.allowsAll("service", "read"));
-      return (failedWith(error, "not-found") ? seesAll : seesNode) ? error : deniedOrMissing(caller, repair);
+      return (hasErrorCode(error, "not-found") ? seesAll : seesNode) ? error : deniedOrMissing(caller, repair);
     }
     if (authorizer.decide(needed).isAllowed) return error;
     if (seesNode && authorizer.allows(needed.resource, "read", needed.name)) this.#options.acl.demand(caller, needed);

@@ -20,7 +20,7 @@ import {
   decode,
   encode,
   Fields,
-  foldedKey,
+  caseInsensitiveKey,
   type ServerContext,
 } from "../../core/agent/extension.ts";
 import {
@@ -28,7 +28,7 @@ import {
   type Bytes,
   type Crypto,
   type ErrorCode,
-  failedWith,
+  hasErrorCode,
   goQuote,
   type Member,
   type Millis,
@@ -81,14 +81,14 @@ export class Repairs implements RepairApi {
     const options = { ...where, token: tokens.toSend(where.token) };
     const datacenter = options.datacenter || config.datacenter;
     if (datacenter === config.datacenter) {
-      if (foldedKey(repair.node) === foldedKey(config.nodeName))
+      if (caseInsensitiveKey(repair.node) === caseInsensitiveKey(config.nodeName))
         return this.#orInCatalog(repair, options, repairHere(this.#options, repair, options.token));
       if (config.server || !config.acl.isEnabled) return this.#toOwner(repair, options);
     }
     try {
       return await this.#options.rpc.call(repairCall(through(repair, config.advertiseAddr)), { ...options, datacenter });
     } catch (error) {
-      if (!failedWith(error, "unknown-method")) throw error;
+      if (!hasErrorCode(error, "unknown-method")) throw error;
       const message = `The way to ${goQuote(repair.node)} leads through a server that passes no repair on: an original Consul, or one without the plugin. Use the HTTP API of that node's own agent.`;
       throw new AgentError("not-supported", { message, cause: error });
     }
@@ -123,7 +123,7 @@ export class Repairs implements RepairApi {
   async #toOwner(given: Repair, options: WriteOptions): Promise<Repaired> {
     const { cluster, config } = this.#options.agent;
     // The catalog ignores the case of names, and gossip does not.
-    const named = cluster.members("lan").filter(({ name }) => foldedKey(name) === foldedKey(given.node));
+    const named = cluster.members("lan").filter(({ name }) => caseInsensitiveKey(name) === caseInsensitiveKey(given.node));
     const member = named.find(({ status }) => status === "alive") ?? named[0];
     const repair = { ...given, node: member?.name ?? given.node };
     const send = async (proof: Proof): Promise<Repaired> => {
@@ -151,7 +151,7 @@ export class Repairs implements RepairApi {
     try {
       return await atOwner;
     } catch (error) {
-      if (mayUseCatalog(repair) && failedWith(error, "not-found")) return this.#removeFromCatalog(repair, options);
+      if (mayUseCatalog(repair) && hasErrorCode(error, "not-found")) return this.#removeFromCatalog(repair, options);
       throw error;
     }
   }

@@ -1,6 +1,6 @@
 /** A folder as the target: on the leader's own disk, or one that all servers have mounted. */
 import { archiveBytesMax, type SnapshotTarget } from "../../core/agent/extension.ts";
-import { AgentError, type Crypto, clientGone, type Host, uuid } from "../../core/plugin/mod.ts";
+import { AgentError, type Crypto, cancelledError, type Host, uuid } from "../../core/plugin/mod.ts";
 
 /** A snapshot has the secrets of all tokens. */
 const ownerOnly = 0o600;
@@ -17,7 +17,7 @@ export function folderTarget(host: Host, crypto: Crypto, folder: string): Snapsh
       const temporary = pathOf(`${name}.${uuid(crypto)}.tmp`);
       try {
         await host.createFile(temporary, content, ownerOnly);
-        if (cancel.aborted) throw clientGone();
+        if (cancel.aborted) throw cancelledError();
         await host.renameFile(temporary, pathOf(name));
       } catch (error) {
         await discard(temporary);

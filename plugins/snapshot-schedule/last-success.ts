@@ -15,7 +15,7 @@ import {
   type Logger,
   type Millis,
   messageOf,
-  sameData,
+  deepEqual,
   text,
   utf8,
 } from "../../core/plugin/mod.ts";
@@ -122,7 +122,7 @@ export class LastSuccess {
     const { server, address, logger } = this.#options;
     await this.get();
     const known = this.#known;
-    if (!this.#isCredible(success) || sameData(known, success)) return;
+    if (!this.#isCredible(success) || deepEqual(known, success)) return;
     if (known !== undefined && this.#isCredible(known) && known.at > success.at) return;
     this.#known = success;
     await server.files

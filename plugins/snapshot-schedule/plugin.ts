@@ -8,7 +8,7 @@
  *   s3-errors.ts       the errors of S3, without secrets
  */
 import {
-  admit,
+  authorizeRequest,
   Fields,
   leaderRoutines,
   permissionsTo,
@@ -19,7 +19,7 @@ import {
   snapshotTargets,
 } from "../../core/agent/extension.ts";
 import { AgentError, type Lifecycle, type Plugin, type PluginContext } from "../../core/plugin/mod.ts";
-import { httpRoutes, isPretty, jsonReply, writeOptions } from "../http/extension.ts";
+import { httpRoutes, isPretty, jsonReply, parseWriteOptions } from "../http/extension.ts";
 import { folderTarget } from "./folder.ts";
 import { LastSuccess } from "./last-success.ts";
 import { Schedule } from "./schedule.ts";
@@ -43,7 +43,7 @@ export const snapshotSchedulePlugin: Plugin<Settings | undefined> = {
       methods: ["GET"],
       needs: "inside",
       async handle(request) {
-        const options = await admit(agent, writeOptions(request, agent), permissionsTo.inspect);
+        const options = await authorizeRequest(agent, parseWriteOptions(request, agent), permissionsTo.inspect);
         return jsonReply(await rpc.call(statusCall, options), isPretty(request, agent));
       },
     });

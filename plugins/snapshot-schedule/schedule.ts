@@ -20,10 +20,10 @@ import {
   type Bytes,
   type Cancel,
   CancelSource,
-  clientGone,
+  cancelledError,
   concat,
   type EpochMillis,
-  failedWith,
+  hasErrorCode,
   type Logger,
   type Millis,
   messageOf,
@@ -228,7 +228,7 @@ export class Schedule {
     let length = 0;
     try {
       for await (const part of saved.content) {
-        if (cancel.aborted) throw clientGone();
+        if (cancel.aborted) throw cancelledError();
         length += part.length;
         if (length > archiveBytesMax)
           throw new AgentError("too-large", { message: `the snapshot exceeds ${archiveBytesMax} bytes` });
@@ -256,7 +256,7 @@ export class Schedule {
   async #confirmLeadership(cancel: Cancel): Promise<void> {
     const { store, raft } = this.#options.server;
     await store.fresh("consistent", cancel);
-    if (cancel.aborted) throw clientGone();
+    if (cancel.aborted) throw cancelledError();
     if (!raft.isLeader()) throw new AgentError("no-leader", { message: "this server has lost the leadership" });
   }
 
@@ -266,11 +266,11 @@ export class Schedule {
     const older = settings.retain === 0 ? [] : names.filter((name) => name < verified);
     const errors: unknown[] = [];
     for (const name of older.slice(0, Math.max(0, older.length - (settings.retain - 1)))) {
-      if (cancel.aborted) throw clientGone();
+      if (cancel.aborted) throw cancelledError();
       await target.remove(name, cancel).catch((error: unknown) => errors.push(error));
       if (errors.length >= removalFailuresMax) break;
     }
-    const cause = errors.find((error) => !failedWith(error, "rejected"));
+    const cause = errors.find((error) => !hasErrorCode(error, "rejected"));
     if (cause !== undefined)
       throw new AgentError("storage-failed", { message: `${verified} is good, but pruning failed: ${messageOf(cause)}`, cause });
     if (errors.length > 0) logger.log("info", "the target still retains old snapshots", { reason: messageOf(errors[0]) });

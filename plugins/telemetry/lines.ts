@@ -1,5 +1,13 @@
 /** The lines of statsd, one for each number: "consul.raft.apply:1.000000|c". */
-import { type Bytes, type Clock, type Labels, type MetricTap, type Millis, type Timer, utf8 } from "../../core/plugin/mod.ts";
+import {
+  type Bytes,
+  type Clock,
+  type MetricLabels,
+  type MetricListener,
+  type Millis,
+  type Timer,
+  utf8,
+} from "../../core/plugin/mod.ts";
 
 const flushInterval: Millis = 100;
 /** The size that go-metrics uses. It is below the payload of one Ethernet frame. */
@@ -34,19 +42,19 @@ export class LineBatch {
   }
 }
 
-type Kind = Parameters<MetricTap>[0];
+type Kind = Parameters<MetricListener>[0];
 
 /**
  * Appends the labels' values to the name, because statsd knows no labels. Characters that statsd
  * reads as separators become "_".
  */
-export function plainLine(kind: Kind, name: string, labels: Labels, value: number): string {
+export function plainLine(kind: Kind, name: string, labels: MetricLabels, value: number): string {
   const flat = [name, ...Object.values(labels)].join(".").replace(/[:\s|@]/g, "_");
   return `${flat}:${value.toFixed(6)}|${suffixes[kind]}\n`;
 }
 
 /** A line for DogStatsD. `tags` come before the labels. */
-export function taggedLine(kind: Kind, name: string, labels: Labels, value: number, tags: readonly string[]): string {
+export function taggedLine(kind: Kind, name: string, labels: MetricLabels, value: number, tags: readonly string[]): string {
   const own = Object.entries(labels).map(([label, text]) => `${label}:${text.replace(/[\s|,]/g, "_")}`);
   const all = [...tags, ...own].join(",");
   const amount = kind === "counter" ? String(Math.trunc(value)) : value.toFixed(6);

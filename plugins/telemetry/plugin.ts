@@ -7,7 +7,14 @@
  *
  * Numbers that cannot be sent are lost, because they are not worth the memory to keep them.
  */
-import { type AgentConfig, type Logger, type MetricTap, metricSinks, type Plugin, type Runtime } from "../../core/plugin/mod.ts";
+import {
+  type AgentConfig,
+  type Logger,
+  type MetricListener,
+  metricSinks,
+  type Plugin,
+  type Runtime,
+} from "../../core/plugin/mod.ts";
 import { StatsdSink } from "./statsd.ts";
 import { StatsiteSink } from "./statsite.ts";
 
@@ -24,7 +31,7 @@ export const telemetryPlugin: Plugin = {
 };
 
 interface Sink {
-  readonly tap: MetricTap;
+  readonly tap: MetricListener;
   /** Never rejects, and does not wait for the metrics server. */
   start(): Promise<void>;
   stop(): Promise<void>;

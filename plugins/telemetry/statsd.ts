@@ -6,7 +6,7 @@ import {
   type DatagramSocket,
   type Logger,
   messageOf,
-  type MetricTap,
+  type MetricListener,
   type Millis,
   parseIp,
   type Timer,
@@ -92,7 +92,7 @@ export class StatsdSink {
     await this.#socket?.close();
   }
 
-  readonly tap: MetricTap = (kind, name, labels, value) => {
+  readonly tap: MetricListener = (kind, name, labels, value) => {
     if (this.#socket === undefined || this.#stopped) return;
     const { tags, hostname } = this.#options;
     const line =

@@ -8,7 +8,7 @@ import {
   withTimeout,
   type Logger,
   messageOf,
-  type MetricTap,
+  type MetricListener,
   type Millis,
   pause,
   type Streams,
@@ -52,7 +52,7 @@ export class StatsiteSink {
     this.#disconnect();
   }
 
-  readonly tap: MetricTap = (kind, name, labels, value) => {
+  readonly tap: MetricListener = (kind, name, labels, value) => {
     if (this.#stream !== undefined && !this.#stopping.aborted) this.#batch.add(plainLine(kind, name, labels, value));
   };
 

@@ -4,7 +4,7 @@
  */
 import { jsonInOrder } from "../../core/go/json-write.ts";
 import type { HttpClient, Logger, ProcessRunner } from "../../core/ports/mod.ts";
-import type { CommandResult } from "../../core/ports/process-runner.ts";
+import type { ProcessResult } from "../../core/ports/process-runner.ts";
 import { type Bytes, text, utf8 } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { messageOf, unreachable } from "../../core/types/errors.ts";
@@ -70,7 +70,7 @@ async function runProgram(
   logger.log("debug", "watch handler output", { watch_handler: shown, output });
 }
 
-function problemOf(result: CommandResult): string | undefined {
+function problemOf(result: ProcessResult): string | undefined {
   switch (result.kind) {
     case "exited":
       return result.code === 0 ? undefined : `exit status ${result.code}`;

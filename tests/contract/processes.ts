@@ -1,5 +1,5 @@
 import { text, utf8 } from "../../core/types/bytes.ts";
-import type { Command, CommandResult } from "../../core/ports/process-runner.ts";
+import type { ProcessCommand, ProcessResult } from "../../core/ports/process-runner.ts";
 import { assert, describe } from "../support/harness.ts";
 import { ample, claim, type Subject } from "./subject.ts";
 
@@ -7,10 +7,10 @@ export function processesContract(subject: Subject<"processes">): void {
   const { processes, clock } = subject.runtime;
   const run = (
     argv: readonly [string, ...string[]],
-    options: Partial<Command> = {},
+    options: Partial<ProcessCommand> = {},
     cancel?: AbortSignal,
-  ): Promise<CommandResult> => processes.run({ argv, env: {}, timeout: ample, outputBytesMax: 4096, ...options }, cancel);
-  const shell = (script: string, options: Partial<Command> = {}, cancel?: AbortSignal): Promise<CommandResult> =>
+  ): Promise<ProcessResult> => processes.run({ argv, env: {}, timeout: ample, outputBytesMax: 4096, ...options }, cancel);
+  const shell = (script: string, options: Partial<ProcessCommand> = {}, cancel?: AbortSignal): Promise<ProcessResult> =>
     run(["/bin/sh", "-c", script], options, cancel);
 
   describe(`processes of ${subject.name}`, () => {

@@ -1,16 +1,16 @@
-import { foldedName, NameMap, sameName } from "../../core/types/names.ts";
+import { foldCase, NameMap, sameName } from "../../core/types/names.ts";
 import { assert, describe, it } from "../support/harness.ts";
 
 describe("equal names", () => {
   it("are those with the same lower case in Go", () => {
-    assert.deepEqual(["Web-1", "\u212aafka", "İD", "ΑΣ", "a\ud800"].map(foldedName), ["web-1", "kafka", "id", "ασ", "a\ufffd"]);
+    assert.deepEqual(["Web-1", "\u212aafka", "İD", "ΑΣ", "a\ud800"].map(foldCase), ["web-1", "kafka", "id", "ασ", "a\ufffd"]);
     assert.equal(sameName("ß", "ss"), false);
   });
 
   it("follow Unicode 15, whichever version the runtime has", () => {
     const characters = Array.from({ length: 0x20000 }, (_, code) => String.fromCodePoint(code));
-    assert.equal(characters.filter((one) => ![one, "\ufffd"].includes(foldedName(one))).length, 1433);
-    assert.equal(foldedName("A\u1c89\ua7ce\u{16ea0}"), "a\u1c89\ua7ce\u{16ea0}");
+    assert.equal(characters.filter((one) => ![one, "\ufffd"].includes(foldCase(one))).length, 1433);
+    assert.equal(foldCase("A\u1c89\ua7ce\u{16ea0}"), "a\u1c89\ua7ce\u{16ea0}");
   });
 
   it("are one key of a map, which has the latest spelling", () => {

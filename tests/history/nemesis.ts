@@ -8,7 +8,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { between, type Random, shuffle } from "../../core/ports/random.ts";
+import { randomBetween, type Random, shuffle } from "../../core/ports/random.ts";
 import { unreachable } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { Client, nothing, send } from "./client.ts";
@@ -54,7 +54,7 @@ export class Nemesis {
   async cause(kind: FaultKind): Promise<boolean> {
     const { cluster, registrations, random } = this.#options;
     const { nodes, stop } = await this.#start(kind);
-    const length = between(random, faultLength.min, faultLength.max);
+    const length = randomBetween(random, faultLength.min, faultLength.max);
     await this.#record("fault", { kind, nodes: nodes.map(({ name }) => name) }, () => sleep(length, ok(null)));
     registrations.isSuspended = true;
     await stop();
@@ -203,9 +203,9 @@ function pauseRepeatedly(nodes: readonly Node[], random: Random): Fault {
   const repeat = async () => {
     while (!isOver) {
       const { stop } = pause(nodes);
-      await sleep(between(random, 400, 1200));
+      await sleep(randomBetween(random, 400, 1200));
       stop();
-      await sleep(between(random, 100, 400));
+      await sleep(randomBetween(random, 100, 400));
     }
   };
   const repeating = repeat();

@@ -11,7 +11,7 @@ import { Agent, type AgentDependencies } from "../../core/agent/agent.ts";
 import { nodeIdentity } from "../../core/agent/identity.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import type { Consistency } from "../../core/api/store.ts";
-import { below, between } from "../../core/ports/random.ts";
+import { below, randomBetween } from "../../core/ports/random.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { configHost } from "../core/config/host.ts";
@@ -113,18 +113,18 @@ export async function runAgentSwarm(seed: number): Promise<History> {
 
   const trouble = async (): Promise<void> => {
     while (working > 0 && world.now < 60_000) {
-      await sleep(world, between(random, 500, 6000));
+      await sleep(world, randomBetween(random, 500, 6000));
       const at = below(random, 3);
       const host = hosts[at] as SimHost;
       if (agents[at] === undefined) continue;
       if (below(random, 2) === 0) {
         cut.add(host.address);
-        await sleep(world, between(random, 500, 8000));
+        await sleep(world, randomBetween(random, 500, 8000));
         cut.delete(host.address);
       } else {
         agents[at] = undefined;
         host.crash(below(random, 2) === 0 ? "power" : "process");
-        await sleep(world, between(random, 100, 5000));
+        await sleep(world, randomBetween(random, 100, 5000));
         host.restart();
         agents[at] = await startServer(host, addresses);
       }
@@ -134,7 +134,7 @@ export async function runAgentSwarm(seed: number): Promise<History> {
   const client = async (number: number): Promise<void> => {
     const mine = random.fork(`client ${number}`);
     for (let done = 0; done < operations; done++) {
-      await sleep(world, between(mine, 0, pauseMax));
+      await sleep(world, randomBetween(mine, 0, pauseMax));
       const agent = agents[below(mine, 3)];
       if (agent === undefined) continue;
       const key = `k${below(mine, 2)}`;

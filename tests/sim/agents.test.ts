@@ -7,7 +7,7 @@ import { describeOperation } from "../simulator/checkers/history.ts";
 import type { SimHost } from "../simulator/host.ts";
 import { World } from "../simulator/world.ts";
 import type { Agent } from "../../core/agent/agent.ts";
-import { below, between } from "../../core/ports/random.ts";
+import { below, randomBetween } from "../../core/ports/random.ts";
 import { text } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -156,16 +156,16 @@ async function runBootstrap(seed: number): Promise<void> {
   const joins = below(random, 2) === 0 ? addresses.slice(0, 1) : undefined;
   const agents: Agent[] = [];
   const start = async (host: SimHost, at: number): Promise<void> => {
-    await sleep(world, between(random, 0, spread));
+    await sleep(world, randomBetween(random, 0, spread));
     agents[at] = await startServer(host, addresses, joins, 3);
   };
   const trouble = async (): Promise<void> => {
     for (let times = below(random, 4); times > 0; times--) {
-      await sleep(world, between(random, 0, 15_000));
+      await sleep(world, randomBetween(random, 0, 15_000));
       const at = below(random, count);
       const host = hosts[at] as SimHost;
       const { address, disk } = host;
-      const pause = between(random, 200, 20_000);
+      const pause = randomBetween(random, 200, 20_000);
       if (agents[at] !== undefined && below(random, 3) === 0) {
         host.crash(below(random, 2) === 0 ? "power" : "process");
         await sleep(world, pause / 4);

@@ -24,7 +24,7 @@ import { decode, encode } from "../../core/codec/cbor.ts";
 import type { BootstrapMessage } from "../../core/agent/bootstrap/messages.ts";
 import type { Member } from "../../core/api/cluster.ts";
 import type { Clock } from "../../core/ports/clock.ts";
-import { below, between, type Random, shuffle } from "../../core/ports/random.ts";
+import { below, randomBetween, type Random, shuffle } from "../../core/ports/random.ts";
 import type { FileStore } from "../../core/ports/storage.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import type { RaftServer } from "../../core/raft/messages.ts";
@@ -166,7 +166,7 @@ class Server {
         new Promise((resolve) => {
           const copy = content.slice();
           const reaches = below(swarm.disks, 2) === 0;
-          swarm.world.at(between(swarm.disks, swarm.diskMin, swarm.diskMax), () => {
+          swarm.world.at(randomBetween(swarm.disks, swarm.diskMin, swarm.diskMax), () => {
             if (this.life === life || reaches) this.file = copy;
             if (this.life === life) this.plan(0, resolve);
           });
@@ -239,7 +239,7 @@ class Swarm {
   async run(): Promise<void> {
     const { world, random, servers } = this;
     const spread = [100, 3000, 30_000][below(random, 3)] as Millis;
-    for (const server of servers) world.at(between(random, 0, spread), () => void server.start());
+    for (const server of servers) world.at(randomBetween(random, 0, spread), () => void server.start());
     this.#every(100, () => this.#gossip());
     // The time until the first election varies: it may follow at once, or leave the group to its
     // initiator for a while.
@@ -343,7 +343,7 @@ class Swarm {
   }
 
   #delay(): Millis {
-    return between(this.random, this.#delayMin, this.#delayMax);
+    return randomBetween(this.random, this.#delayMin, this.#delayMax);
   }
 
   /** Two connected servers exchange what they have heard of others. */
@@ -402,15 +402,15 @@ class Swarm {
     const { world, servers } = this;
     const again = (): void => {
       this.#strike(random, servers[below(random, servers.length)] as Server);
-      world.at(between(random, 1, pauseMax), again);
+      world.at(randomBetween(random, 1, pauseMax), again);
     };
     // Faults may come at every step, or leave time to recover.
     const pauseMax = [30, 500, 8000][below(random, 3)] as Millis;
-    if (below(random, 3) === 0) world.at(between(random, 1, pauseMax), again);
+    if (below(random, 3) === 0) world.at(randomBetween(random, 1, pauseMax), again);
     // If two servers have begun to bootstrap clusters, neither can continue alone.
     if (this.expect > 2 && servers.length > this.expect && below(random, 2) === 0) {
       const victim = servers[below(random, servers.length)] as Server;
-      world.at(between(random, 100, 30_000), () => {
+      world.at(randomBetween(random, 100, 30_000), () => {
         victim.lost = true;
       });
     }
@@ -434,8 +434,8 @@ class Swarm {
     if (this.#strikesLeft === 0 || below(random, 1000) >= this.#strikePermille) return;
     this.#strikesLeft--;
     const victim = below(random, 3) > 0 ? server : (this.servers[below(random, this.servers.length)] as Server);
-    const soon = between(random, 0, this.#delayMax + this.diskMax);
-    this.world.at(below(random, 2) === 0 ? soon : soon + between(random, 0, 1000), () => this.#strike(random, victim));
+    const soon = randomBetween(random, 0, this.#delayMax + this.diskMax);
+    this.world.at(below(random, 2) === 0 ? soon : soon + randomBetween(random, 0, 1000), () => this.#strike(random, victim));
   }
 
   #strike(random: Random, victim: Server): void {
@@ -444,7 +444,7 @@ class Swarm {
     // The fault lasts for a moment, or until the timeouts of others have passed.
     const later = (act: () => void): void =>
       void world.at(
-        between(
+        randomBetween(
           random,
           ...((
             [
@@ -489,7 +489,7 @@ class Swarm {
     if (!victim.up || victim.lost) return;
     this.tell(victim.id, "crashes");
     victim.crash();
-    this.world.at(below(random, 2) === 0 ? between(random, 1, 100) : between(random, 100, 15_000), () => {
+    this.world.at(below(random, 2) === 0 ? randomBetween(random, 1, 100) : randomBetween(random, 100, 15_000), () => {
       this.tell(victim.id, "starts again");
       void victim.start();
     });

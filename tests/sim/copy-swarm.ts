@@ -2,7 +2,7 @@
  * Servers are copied while the network is partitioned, and clients write on both sides. When the
  * copies are gone and the network is back, every server must have every acknowledged write.
  */
-import { below, between, type Random } from "../../core/ports/random.ts";
+import { below, randomBetween, type Random } from "../../core/ports/random.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { eventually, get, put, sleep } from "./agent-swarm.ts";
 import { Datacenter, type Machine } from "./identity-swarm.ts";
@@ -34,7 +34,7 @@ async function copyToNewAddresses(datacenter: Datacenter, random: Random): Promi
   const originals = servers.filter((server) => server !== alone).slice(below(random, 2));
   const side = new Set([alone.host.address]);
   partition(datacenter, side);
-  await sleep(world, between(random, 0, 45_000));
+  await sleep(world, randomBetween(random, 0, 45_000));
   const copies: Machine[] = [];
   for (const original of originals) {
     const host = datacenter.host(original.host);

@@ -8,7 +8,7 @@ import { emptySources, loadConfig } from "../../core/config/load.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { below, between } from "../../core/ports/random.ts";
+import { below, randomBetween } from "../../core/ports/random.ts";
 import type { SimHost } from "../simulator/host.ts";
 import { World } from "../simulator/world.ts";
 import { configHost } from "../core/config/host.ts";
@@ -235,7 +235,7 @@ describe("two simulated datacenters with lossy links, cut off from each other ag
         const trouble = (async () => {
           for (let cut = below(random, 2) === 0; writing; cut = !cut) {
             setCut(cut);
-            await sleep(world, between(random, 500, 40_000));
+            await sleep(world, randomBetween(random, 500, 40_000));
           }
           setCut(false);
         })();
@@ -260,7 +260,7 @@ describe("two simulated datacenters with lossy links, cut off from each other ag
               assert.match(messageOf(error), /^rpc error |^Remote DC has no server currently reachable$/);
               assert.ok(world.now - began < 130_000, "a request ends");
             }
-            await sleep(world, between(random, 100, 5000));
+            await sleep(world, randomBetween(random, 100, 5000));
           }
           return { acknowledged, tried };
         };

@@ -7,7 +7,7 @@ import { World } from "../simulator/world.ts";
 import type { Agent } from "../../core/agent/agent.ts";
 import type { Member } from "../../core/api/cluster.ts";
 import { parseIp } from "../../core/go/ip.ts";
-import { below, between, type Random } from "../../core/ports/random.ts";
+import { below, randomBetween, type Random } from "../../core/ports/random.ts";
 import { consulVersion } from "../../core/serf/config.ts";
 import { encodeSerf, encodeTags } from "../../core/serf/wire.ts";
 import { encodeMessage } from "../../core/swim/wire.ts";
@@ -116,7 +116,7 @@ function forgeries(victim: Member, serial: number): readonly (readonly Bytes[])[
 async function clone(datacenter: Datacenter, original: Machine, random: Random): Promise<void> {
   const { nodeId, config } = original.agent;
   const host = datacenter.host(below(random, 2) === 0 ? original.host : undefined);
-  await sleep(datacenter.world, between(random, 0, 3000));
+  await sleep(datacenter.world, randomBetween(random, 0, 3000));
   await datacenter.start(host, below(random, 2) === 0 ? config.nodeName : host.name, { node_id: nodeId, server: config.server });
 }
 
@@ -151,7 +151,7 @@ async function runIdentitySwarm(seed: number): Promise<void> {
               await sleep(world, 2);
             }
         }
-        await sleep(world, between(random, 0, 4000));
+        await sleep(world, randomBetween(random, 0, 4000));
       }
     };
     const watch = async (): Promise<void> => {

@@ -7,7 +7,7 @@ import { Agent } from "../../core/agent/agent.ts";
 import { nodeIdentity } from "../../core/agent/identity.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import type { KeyringRequest } from "../../core/api/keyring.ts";
-import { below, between } from "../../core/ports/random.ts";
+import { below, randomBetween } from "../../core/ports/random.ts";
 import { text, toBase64 } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { SimHost } from "../simulator/host.ts";
@@ -59,12 +59,12 @@ async function rotate(seed: number): Promise<number> {
 
   const trouble = async (): Promise<void> => {
     while (!done) {
-      await sleep(world, between(random, 200, 8000));
+      await sleep(world, randomBetween(random, 200, 8000));
       const at = below(random, hosts.length);
       const host = hosts[at] as SimHost;
       agents[at] = undefined;
       host.crash(below(random, 2) === 0 ? "power" : "process");
-      await sleep(world, between(random, 100, 3000));
+      await sleep(world, randomBetween(random, 100, 3000));
       host.restart();
       agents[at] = await start(host, addresses);
     }
@@ -79,7 +79,7 @@ async function rotate(seed: number): Promise<number> {
       const [answer] = (await Promise.race([asked, lost])) ?? [];
       if (answer !== undefined && answer.error === "" && answer.nodes === hosts.length) return;
       repeated++;
-      await sleep(world, between(random, 500, 3000));
+      await sleep(world, randomBetween(random, 500, 3000));
     }
     throw new Error(`seed ${seed}: ${operation} does not succeed`);
   };

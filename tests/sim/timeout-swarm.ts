@@ -15,7 +15,7 @@ import { check, Violation } from "../simulator/checkers/violation.ts";
 import type { SimHost } from "../simulator/host.ts";
 import { checkDefinition } from "../../core/definitions/defaults.ts";
 import { pauseAwareClock } from "../../core/ports/clock.ts";
-import { below, between, type Random } from "../../core/ports/random.ts";
+import { below, randomBetween, type Random } from "../../core/ports/random.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -82,7 +82,7 @@ class Scenario {
 
   async #overload(host: SimHost): Promise<void> {
     const clock = pauseAwareClock(host.runtime.clock);
-    await this.sleep(between(this.random, 0, 1000));
+    await this.sleep(randomBetween(this.random, 0, 1000));
     for (let before = 0; this.#isOverloaded && host.up; ) {
       host.pause();
       await this.sleep(this.pattern.paused);
@@ -181,7 +181,7 @@ async function pauseEndsNoTtl(scenario: Scenario): Promise<void> {
   const renewals = Promise.all([request(leader, ({ store }) => store.renewSession(id)), pass(leader)]);
   let wasCritical = false;
   const stop = leader.agent.local.follow(() => (wasCritical ||= isCritical(leader)));
-  await scenario.sleep(between(scenario.random, 1500, 4000));
+  await scenario.sleep(randomBetween(scenario.random, 1500, 4000));
   leader.host.resume();
   const [isRenewed] = await renewals;
   stop();

@@ -13,7 +13,7 @@ import type { Command } from "../../core/catalog/model/commands.ts";
 import type { CheckedInstance } from "../../core/catalog/model/records.ts";
 import type { Plugin } from "../../core/plugin/plugin.ts";
 import type { ServerContext } from "../../core/plugin/rpc.ts";
-import { below, between, type Random } from "../../core/ports/random.ts";
+import { below, randomBetween, type Random } from "../../core/ports/random.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";
 import { type Bytes, concat } from "../../core/types/bytes.ts";
 import type { LogIndex, Millis } from "../../core/types/ids.ts";
@@ -265,7 +265,7 @@ class Readers {
   /** `pauseMax` is the longest time that a watcher takes before it asks again. */
   constructor(cluster: ViewCluster, random: Random, pauseMax: Millis) {
     this.#cluster = cluster;
-    const pause = (max: Millis) => () => sleep(cluster.world, between(random, 0, max));
+    const pause = (max: Millis) => () => sleep(cluster.world, randomBetween(random, 0, max));
     // A read with the default consistency ends a view that is behind, which could hide an error.
     const hasDefaultReads = below(random, 2) === 0;
     this.#running = Promise.all([
@@ -351,7 +351,7 @@ export async function runViewSwarm(seed: number): Promise<number> {
     const busy = new Readers(cluster, random, 100);
     for (let round = 0; round < 2; round++) {
       const repair = breakSomething(cluster, random);
-      for (let count = 0; count < 20; count++) await sleep(world, between(random, 0, 100)).then(() => operator.act());
+      for (let count = 0; count < 20; count++) await sleep(world, randomBetween(random, 0, 100)).then(() => operator.act());
       await sleep(world, round === 0 ? viewStalenessMax + 10_000 : 1000);
       await repair();
       for (let count = 0; count < 20; count++) await operator.act();

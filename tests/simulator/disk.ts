@@ -1,4 +1,4 @@
-import { below, between, type Random } from "../../core/ports/random.ts";
+import { below, randomBetween, type Random } from "../../core/ports/random.ts";
 import type { Storage } from "../../core/ports/storage.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -141,7 +141,9 @@ export class SimDisk {
   #latency(): Millis {
     const { latencyMin, latencyMax, stalls, stalledUntil } = this.faults;
     const stalled = stalls > 0 && below(this.#random, 1000) < stalls;
-    const latency = stalled ? between(this.#random, stallMin, stallMax) : between(this.#random, latencyMin, latencyMax);
+    const latency = stalled
+      ? randomBetween(this.#random, stallMin, stallMax)
+      : randomBetween(this.#random, latencyMin, latencyMax);
     return Math.max(latency, stalledUntil - this.#host.now);
   }
 }

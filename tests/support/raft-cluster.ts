@@ -7,7 +7,7 @@
  * was ever committed, all servers apply the same sequence, nothing acknowledged is lost, terms and
  * votes survive restarts, and each machine's own invariants hold.
  */
-import { below, between, type Random } from "../../core/ports/random.ts";
+import { below, randomBetween, type Random } from "../../core/ports/random.ts";
 import type { HardState, LogEntry } from "../../core/ports/storage.ts";
 import {
   type Configuration,
@@ -295,7 +295,9 @@ export class Cluster {
     if (taken === undefined) return;
     server.busy = true;
     const stalled = !this.#healed && below(this.random, 1000) < this.faults.stall;
-    const delay = stalled ? between(this.random, 100, 1500) : between(this.random, 0, this.#healed ? 2 : this.faults.diskMax);
+    const delay = stalled
+      ? randomBetween(this.random, 100, 1500)
+      : randomBetween(this.random, 0, this.#healed ? 2 : this.faults.diskMax);
     const { write, compactTo, ticket } = taken;
     const { disk } = server;
     this.#atLife(server, delay * 0.8, () => {
@@ -362,7 +364,7 @@ export class Cluster {
     if (!this.#healed && below(this.random, 1000) < this.faults.loss) return;
     const copies = !this.#healed && below(this.random, 1000) < this.faults.duplication ? 2 : 1;
     for (let copy = 0; copy < copies; copy++) {
-      const delay = between(this.random, 0, this.#healed ? 2 : this.faults.delayMax);
+      const delay = randomBetween(this.random, 0, this.#healed ? 2 : this.faults.delayMax);
       this.#at(delay, () => {
         const server = this.servers.get(to);
         if (server?.addressOf(message.from) === address) this.feed(server, { kind: "message", message, address });
@@ -374,7 +376,7 @@ export class Cluster {
     const machine = server.machine as RaftMachine;
     const point = machine.snapshotPoint();
     const state = server.state.slice();
-    this.#atLife(server, between(this.random, 0, 50), () => {
+    this.#atLife(server, randomBetween(this.random, 0, 50), () => {
       if (below(this.random, 10) === 0) {
         this.feed(server, { kind: "snapshotFailed" });
         return;
@@ -392,7 +394,7 @@ export class Cluster {
       snapshot !== undefined &&
       !this.#cut.has(`${server.address}>${address}`) &&
       (this.#healed || below(this.random, 1000) >= this.faults.loss * 2);
-    this.#at(between(this.random, 1, 60), () => {
+    this.#at(randomBetween(this.random, 1, 60), () => {
       const receiver = this.servers.get(address);
       const machine = receiver?.machine;
       if (ok && receiver !== undefined && machine !== undefined) {
@@ -416,7 +418,7 @@ export class Cluster {
   #installSnapshot(server: Server, from: { from: string; term: number; point: SnapshotPoint; state: readonly string[] }): void {
     const { point, state } = from;
     if (point.index > (server.disk.snapshot?.point.index ?? 0)) server.disk.snapshot = { point, state };
-    this.#atLife(server, between(this.random, 0, 20), () => {
+    this.#atLife(server, randomBetween(this.random, 0, 20), () => {
       if (server.machine === undefined || point.index <= server.machine.appliedIndex) return;
       server.state = [...state];
       this.feed(server, { kind: "snapshotInstalled", from: from.from, term: from.term, point });
@@ -440,13 +442,13 @@ export class Cluster {
     if (below(this.random, 2) === 0)
       for (const peer of peers)
         this.#at(
-          between(this.random, 1, 20),
+          randomBetween(this.random, 1, 20),
           () =>
             victim.machine === undefined &&
             peer.addressOf(victim.id) === victim.address &&
             this.feed(peer, { kind: "peerGone", peer: victim.id }),
         );
-    this.#at(between(this.random, 1, 1000), () => victim.machine === undefined && this.start(victim));
+    this.#at(randomBetween(this.random, 1, 1000), () => victim.machine === undefined && this.start(victim));
   }
 
   #copy(): void {
@@ -518,9 +520,9 @@ export class Cluster {
       if (this.#healed && fault) return;
       act();
       // A healed group must be able to work off its backlog, even with small limits.
-      this.#at(between(this.random, 0, 2 * (this.#healed ? Math.max(mean, 40) : mean)), again);
+      this.#at(randomBetween(this.random, 0, 2 * (this.#healed ? Math.max(mean, 40) : mean)), again);
     };
-    this.#at(between(this.random, 0, 2 * mean), again);
+    this.#at(randomBetween(this.random, 0, 2 * mean), again);
   }
 
   #atLife(server: Server, delay: number, act: () => void): void {

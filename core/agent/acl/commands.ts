@@ -12,7 +12,7 @@ import type { CheckFields, CheckRecord, ServiceFields } from "../../catalog/mode
 import { nonExistent } from "../../catalog/model/command-rejected.ts";
 import { isNamed, type ConnectCommand } from "../../catalog/model/connect-records.ts";
 import type { Rows } from "../../catalog/model/rows.ts";
-import { foldedKey } from "../../catalog/tables/table.ts";
+import { caseInsensitiveKey } from "../../catalog/tables/table.ts";
 import { type EntryKind, runsCodeInEnvoy, servicesNamedBy } from "../../connect/config-entries.ts";
 import { AgentError, unreachable } from "../../types/errors.ts";
 import { permissionsForService } from "../../acl/operations.ts";
@@ -263,7 +263,7 @@ function needsOfCheck(
   const needs = replaced === undefined ? [] : ownerOf(replaced, node, rows);
   if (check.serviceId === "") return [toWrite("node", node), ...needs];
   const service = rows.service(node, check.serviceId);
-  if (service === undefined && !written.has(foldedKey(node, check.serviceId))) return undefined;
+  if (service === undefined && !written.has(caseInsensitiveKey(node, check.serviceId))) return undefined;
   const isForeignId = !sameName(reservedFor(id) ?? check.serviceId, check.serviceId);
   return [...stored("service", service?.service), ...needs, ...(isForeignId ? [toWrite("node", node)] : [])];
 }
@@ -274,7 +274,7 @@ function ownerOf({ serviceId, serviceName }: CheckRecord, node: string, rows: Ro
 }
 
 function instanceKey(node: string, { id, service }: ServiceFields): string {
-  return foldedKey(node, id || service);
+  return caseInsensitiveKey(node, id || service);
 }
 
 function mayWrite(authorizer: Authorizer, needs: readonly Permission[]): boolean {

@@ -16,7 +16,7 @@ import { BoundedMap } from "../../types/bounded-map.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { sameData } from "../../types/same.ts";
+import { deepEqual } from "../../types/same.ts";
 import { CallerWatches } from "./caller-watches.ts";
 import { Callers, type CallersOptions, hasExpired } from "./callers.ts";
 import type { Resolver } from "./resolver.ts";
@@ -185,7 +185,7 @@ export class RemoteResolver implements Resolver {
   /** Keeps one object for each version of a policy, because parsed rules hang on the object. */
   #shared(policy: PolicyRecord): PolicyRecord {
     const known = this.#policies.get(policy.id);
-    const shared = known !== undefined && sameData(known, policy) ? known : policy;
+    const shared = known !== undefined && deepEqual(known, policy) ? known : policy;
     this.#policies.set(policy.id, shared);
     return shared;
   }

@@ -48,7 +48,7 @@
  */
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, FileStore, Logger, Timer } from "../../ports/mod.ts";
-import { between, type Random } from "../../ports/random.ts";
+import { randomBetween, type Random } from "../../ports/random.ts";
 import type { RaftServer } from "../../raft/messages.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
@@ -382,7 +382,7 @@ export class Bootstrap {
   }
 
   #giveWay(): Millis {
-    return between(this.#options.random, giveWayMin, giveWayMax + giveWayWrites * this.#writeTime);
+    return randomBetween(this.#options.random, giveWayMin, giveWayMax + giveWayWrites * this.#writeTime);
   }
 
   readonly #ask: AskBootstrap = async (to, message) => {
@@ -458,7 +458,7 @@ export class Bootstrap {
   #extendTimeout(): void {
     const { clock, random } = this.#options;
     const shortest = Math.max(requestTimeout, timeoutWrites * this.#writeTime);
-    this.#settleAt = clock.monotonic() + between(random, shortest, 2 * shortest);
+    this.#settleAt = clock.monotonic() + randomBetween(random, shortest, 2 * shortest);
   }
 
   /** Writes a message to the log, unless the last one was about the same subject. */

@@ -3,7 +3,7 @@ import type { FetchOptions, CacheMeta } from "../../api/cache.ts";
 import { sizeOf } from "../../catalog/model/size.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
-import { failedWith } from "../../types/errors.ts";
+import { hasErrorCode } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { type Named, LruCache } from "./lru-cache.ts";
 
@@ -71,7 +71,7 @@ export class FetchedValues {
       return value;
     } catch (error) {
       // These two are answers and no outages, so the old value must not stand in for them.
-      if (failedWith(error, "permission-denied") || failedWith(error, "not-found")) entry.loaded = undefined;
+      if (hasErrorCode(error, "permission-denied") || hasErrorCode(error, "not-found")) entry.loaded = undefined;
       throw error;
     } finally {
       if (entry.loaded === undefined || this.#isStopped) this.#entries.delete(entry);

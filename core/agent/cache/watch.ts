@@ -3,7 +3,7 @@ import type { Shared, SharedRead, StoreApi } from "../../api/store.ts";
 import type { QueryKind } from "../../catalog/model/queries.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { type Clock, pause } from "../../ports/clock.ts";
-import { between, type Random } from "../../ports/random.ts";
+import { randomBetween, type Random } from "../../ports/random.ts";
 import { RateLimit } from "../../time/rate-limit.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { noLeader } from "../../types/errors.ts";
@@ -62,7 +62,7 @@ export async function watch<Kind extends QueryKind, Rendered extends object>(
         continue;
       }
     }
-    await pause(clock, between(random, retry, 2 * retry), cancel);
+    await pause(clock, randomBetween(random, retry, 2 * retry), cancel);
     retry = Math.min(2 * retry, retryMax);
     // The next read does not block: it shows at once that the servers are back, and in what state.
     minIndex = 0;

@@ -11,7 +11,7 @@ import type { QueryKind } from "../../catalog/model/queries.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import { Turns } from "../../time/turns.ts";
 import { type WaitOptions, type Waiter, Waiters } from "../../time/waiters.ts";
-import { failedWith, shuttingDown } from "../../types/errors.ts";
+import { hasErrorCode, shuttingDown } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import { type Named, LruCache } from "./lru-cache.ts";
 import { watch, type CacheWatchOptions } from "./watch.ts";
@@ -89,13 +89,13 @@ export class WatchedReads {
   /** No server checks an ageing entry, so the token's expiry and `down_policy` decide here. */
   #onError(entry: Entry, error: unknown): void {
     const { acl, clock } = this.#options;
-    if (entry.hit === undefined || failedWith(error, "permission-denied")) {
+    if (entry.hit === undefined || hasErrorCode(error, "permission-denied")) {
       this.#end(entry, error);
       return;
     }
     entry.failedAt ??= clock.monotonic();
     acl.resolve(entry.secret).catch((denial: unknown) => {
-      if (entry.failedAt !== undefined && failedWith(denial, "permission-denied")) this.#end(entry, denial);
+      if (entry.failedAt !== undefined && hasErrorCode(denial, "permission-denied")) this.#end(entry, denial);
     });
   }
 

@@ -24,7 +24,7 @@
  */
 import type { CheckStatus } from "../../catalog/model/records.ts";
 import type { Machine } from "../../machine.ts";
-import { between, type Random } from "../../ports/random.ts";
+import { randomBetween, type Random } from "../../ports/random.ts";
 import { Heap, type HeapItem } from "../../structures/heap.ts";
 import { assert, unreachable } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
@@ -287,7 +287,7 @@ export class ChecksMachine implements Machine<CheckInput> {
     this.#entries.set(plan.id, entry);
     if (plan.kind === "alias") this.#aliases++;
     if (plan.kind === "ttl") this.#schedule(entry, now + plan.ttl);
-    else this.#schedule(entry, plan.kind === "alias" ? now : aligned(plan, now + between(this.#random, 0, plan.interval)));
+    else this.#schedule(entry, plan.kind === "alias" ? now : aligned(plan, now + randomBetween(this.#random, 0, plan.interval)));
     if (plan.reapAfter !== Number.POSITIVE_INFINITY && this.#reapAt === Number.POSITIVE_INFINITY)
       this.#reapAt = now + reapInterval;
     return entry;

@@ -11,7 +11,7 @@ import type { Alarms, Logger, Metrics, Random, Timer } from "../../ports/mod.ts"
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { EpochMillis, Millis } from "../../types/ids.ts";
-import { sameData } from "../../types/same.ts";
+import { deepEqual } from "../../types/same.ts";
 import {
   aliasOutcome,
   type AliasTarget,
@@ -114,7 +114,7 @@ export class ChecksDriver {
 
   /** Like `add`, but a check with the same ID keeps its timers and its counts of results. */
   update(definition: CheckDefinition): void {
-    if (!sameData(definition, this.#definitions.get(definition.id))) this.#set("update", definition);
+    if (!deepEqual(definition, this.#definitions.get(definition.id))) this.#set("update", definition);
   }
 
   #set(kind: "add" | "update", definition: CheckDefinition): void {

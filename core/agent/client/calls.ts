@@ -13,7 +13,7 @@
  */
 import { type Encodable, Malformed, type Value } from "../../codec/msgpack.ts";
 import { type Clock, formatAddress, type Logger, type Metrics, type Random } from "../../ports/mod.ts";
-import { between } from "../../ports/random.ts";
+import { randomBetween } from "../../ports/random.ts";
 import type { RpcClient } from "../../rpc/client.ts";
 import { type ReadBody, readReplies, readWhole } from "../../rpc/codec.ts";
 import type { Cancel } from "../../types/cancel.ts";
@@ -120,7 +120,7 @@ export class ServerCalls {
         const again = failure.kind === "undone" || (isRead && failure.kind === "lost");
         if (!again || attempt >= attemptsMax || now >= deadline) throw failure.error;
         // Waiting is only worth while when all servers were tried.
-        if (attempt >= servers.size) await this.#pause(between(random, 0, holdTimeout() * pauseShare), cancel);
+        if (attempt >= servers.size) await this.#pause(randomBetween(random, 0, holdTimeout() * pauseShare), cancel);
       }
     }
   }

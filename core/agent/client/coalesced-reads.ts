@@ -9,7 +9,7 @@
  */
 import { type Clock, runSoon } from "../../ports/clock.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
-import { type Cancel, clientGone } from "../../types/cancel.ts";
+import { type Cancel, cancelledError } from "../../types/cancel.ts";
 
 type Ask<Answer> = (cancel: Cancel | undefined) => Promise<Answer>;
 
@@ -37,7 +37,7 @@ export class CoalescedReads<Answer> {
     if (cancel === undefined) return batch.answer;
     return new Promise((resolve, reject) => {
       const leave = (): void => {
-        reject(clientGone());
+        reject(cancelledError());
         if (--batch.readers > 0) return;
         this.#close(key, batch);
         batch.cancel.abort();

@@ -40,12 +40,12 @@ import {
   subscribeMethod,
 } from "../../endpoints/subscribe.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
-import { between, type Random } from "../../ports/random.ts";
+import { randomBetween, type Random } from "../../ports/random.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import { SharedTurns } from "../../time/turns.ts";
 import { type Waiter, Waiters, type WaitOptions } from "../../time/waiters.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { type AgentError, failedWith } from "../../types/errors.ts";
+import { type AgentError, hasErrorCode } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import type { Steps } from "../../types/steps.ts";
 import { cacheKeyLengthMax } from "../../types/work-limits.ts";
@@ -235,7 +235,7 @@ export class HealthViews {
     const { clock, random, config, ask } = this.#options;
     const { view, ended } = entry;
     const [begun, asked] = [clock.monotonic(), waitOf(config(), wait)];
-    const deadline = begun + asked + between(random, 0, asked * jitterShare);
+    const deadline = begun + asked + randomBetween(random, 0, asked * jitterShare);
     entry.usedAt = begun;
     if (!(await this.#passes(entry, { minIndex: 0, deadline: begun + snapshotTimeout, cancel }))) this.#end(entry, "too-slow");
     const { consistency, maxStale = viewStalenessMax } = request.options;
@@ -278,7 +278,7 @@ export class HealthViews {
     const found = await this.#indexes
       .read(consistency + keyForToken(entry.siblings.key, token), cancel, ask)
       .catch((error: unknown) => {
-        if (!failedWith(error, "unknown-method")) throw error;
+        if (!hasErrorCode(error, "unknown-method")) throw error;
       });
     if (found !== undefined && found.permissions !== readsEverything) this.#restricted.set(token, true);
     if (found === undefined || found.permissions !== view.permissions || found.meta.index < before) return undefined;
@@ -372,7 +372,7 @@ export class HealthViews {
       ended: new CancelSource(),
       waiters: new Set(),
       rendered: new Set(),
-      expiresAt: now + between(random, ageMin, 2 * ageMin),
+      expiresAt: now + randomBetween(random, ageMin, 2 * ageMin),
       server: "",
       renderedBytes: 0,
       usedAt: now,
@@ -418,8 +418,8 @@ export class HealthViews {
   #onFailure(entry: Entry, error: unknown): void {
     if (entry.ended.aborted) return;
     // One reader's bad token must not cost the others their views.
-    if (!failedWith(error, "permission-denied"))
-      this.#pause(failedWith(error, "unknown-method") ? unsupportedRetryAfter : retryAfter);
+    if (!hasErrorCode(error, "permission-denied"))
+      this.#pause(hasErrorCode(error, "unknown-method") ? unsupportedRetryAfter : retryAfter);
     if (isOutage(error)) this.stale.suspect();
     this.#end(entry, "cancelled");
   }

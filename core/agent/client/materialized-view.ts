@@ -8,7 +8,7 @@ import type { ReadMeta } from "../../api/store.ts";
 import type { CheckedInstance } from "../../catalog/model/records.ts";
 import { shareCheckFields, shareServiceFields } from "../../catalog/model/shared-fields.ts";
 import { sizeOf } from "../../catalog/model/size.ts";
-import { foldedKey } from "../../catalog/tables/table.ts";
+import { caseInsensitiveKey } from "../../catalog/tables/table.ts";
 import { decodeRegistration, type Events, type Subject } from "../../endpoints/subscribe.ts";
 import { OrderedMap } from "../../structures/ordered-map.ts";
 import { type Bytes, equalBytes } from "../../types/bytes.ts";
@@ -69,7 +69,7 @@ export class MaterializedView {
   }
 
   hasNode(node: string): boolean {
-    return this.#shown.hasPrefix(foldedKey(node, ""));
+    return this.#shown.hasPrefix(caseInsensitiveKey(node, ""));
   }
 
   /** Fills a new view with a list that a server has sent, in place of a subscription's events. */
@@ -77,7 +77,12 @@ export class MaterializedView {
     const samples = instances.filter((_, at) => at % Math.ceil(instances.length / samplesMax) === 0);
     const bytes = rowOverheadBytes + Math.ceil(sizeOf(samples) / samples.length);
     for (const instance of instances)
-      this.#shown.set(foldedKey(instance.node.node, instance.service.id), { encoded: noBytes, instance, bytes, holders: 1 });
+      this.#shown.set(caseInsensitiveKey(instance.node.node, instance.service.id), {
+        encoded: noBytes,
+        instance,
+        bytes,
+        holders: 1,
+      });
     if (this.size > 0) this.#memory.bytes += bytes * this.size;
     this.meta = { ...this.meta, index };
   }
@@ -89,7 +94,7 @@ export class MaterializedView {
   apply({ changes, index, isFiltered, permissions }: Events, sibling: MaterializedView = this): void {
     const rows = this.#staged ?? (index === 0 ? this.#shown.clone() : this.#shown);
     for (const { node, id, encoded } of changes) {
-      const key = foldedKey(node, id);
+      const key = caseInsensitiveKey(node, id);
       const [old, row] = [rows.get(key), encoded && rowOf(encoded, sibling.#shown.get(key))];
       if (old !== undefined) this.#letGo(old);
       if (row === undefined) rows.delete(key);
@@ -108,7 +113,7 @@ export class MaterializedView {
    * are frozen, and an unchanged one stays the same object. The steps throw `Malformed`.
    */
   instances(node?: string): Steps<readonly CheckedInstance[]> {
-    return decoded(this.#shown.valuesOf(node === undefined ? "" : foldedKey(node, "")), this.#subject, this.#memory);
+    return decoded(this.#shown.valuesOf(node === undefined ? "" : caseInsensitiveKey(node, "")), this.#subject, this.#memory);
   }
 
   /** Stops counting the memory of the instances. Call it once, and apply nothing afterwards. */
@@ -150,7 +155,7 @@ function compact(instance: CheckedInstance): CheckedInstance {
 }
 
 function gatewayOf({ service }: CheckedInstance): string {
-  return service.kind === "terminating-gateway" ? foldedKey(service.service) : "";
+  return service.kind === "terminating-gateway" ? caseInsensitiveKey(service.service) : "";
 }
 
 function compare(left: string, right: string): number {

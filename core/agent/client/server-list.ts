@@ -12,7 +12,7 @@
  */
 import { pause } from "../../ports/clock.ts";
 import { type Address, type Clock, formatAddress, type Logger, type Random, type Timer } from "../../ports/mod.ts";
-import { below, between, shuffle } from "../../ports/random.ts";
+import { below, randomBetween, shuffle } from "../../ports/random.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import type { Millis } from "../../types/ids.ts";
 
@@ -171,7 +171,7 @@ export class ServerList {
 
   #arm(): void {
     const { clock, random, clusterSize } = this.#options;
-    const staggered = rebalanceInterval + between(random, 0, rebalanceStagger);
+    const staggered = rebalanceInterval + randomBetween(random, 0, rebalanceStagger);
     const paced = (clusterSize() * 1000) / (connectionsPerSecondPerServer * Math.max(1, this.#servers.length));
     this.#timer?.cancel();
     this.#timer = clock.after(this.#offline ? offlineInterval : Math.max(staggered, paced), () => void this.look());

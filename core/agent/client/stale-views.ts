@@ -19,14 +19,14 @@ import type { Grants } from "../../catalog/model/acl-records.ts";
 import type { QueryKind, QueryOf } from "../../catalog/model/queries.ts";
 import type { CheckedInstance } from "../../catalog/model/records.ts";
 import { selectInstances } from "../../catalog/query/instances.ts";
-import { foldedKey } from "../../catalog/tables/table.ts";
+import { caseInsensitiveKey } from "../../catalog/tables/table.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { type Clock, pause, type Timer } from "../../ports/clock.ts";
-import { between, type Random } from "../../ports/random.ts";
+import { randomBetween, type Random } from "../../ports/random.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import { inTurns } from "../../time/turns.ts";
 import type { Millis } from "../../types/ids.ts";
-import { sameData } from "../../types/same.ts";
+import { deepEqual } from "../../types/same.ts";
 import type { Steps } from "../../types/steps.ts";
 import { hasExpired } from "../acl/callers.ts";
 import { isOutage, isRemoteOutage, noServers } from "./calls.ts";
@@ -346,7 +346,7 @@ export class StaleViews {
     while (this.#tokens.size > 0 && !(await probe())) {
       if (this.#servers !== "lost") onOutage();
       this.#servers = "lost";
-      await pause(clock, between(random, probeIntervalMin, 2 * probeIntervalMin), this.#stopping);
+      await pause(clock, randomBetween(random, probeIntervalMin, 2 * probeIntervalMin), this.#stopping);
     }
     this.#servers = "answering";
     this.#isProbing = false;
@@ -365,7 +365,7 @@ export class StaleViews {
     state.isFetching = true;
     try {
       const grants = await grantsOf(token || anonymous.secret);
-      if (grants === undefined || (state.grants !== undefined && !sameData(state.grants, grants))) this.#endAll(token);
+      if (grants === undefined || (state.grants !== undefined && !deepEqual(state.grants, grants))) this.#endAll(token);
       [state.grants, state.confirmedAt] = [grants, clock.monotonic()];
     } catch (error) {
       if (!isOutage(error)) state.grants = undefined;
@@ -395,7 +395,7 @@ function* selected(view: MaterializedView, query: HealthQuery): Steps<readonly C
 }
 
 function keyOf(token: string, datacenter: string, { service, through }: HealthQuery): string {
-  return JSON.stringify([token, datacenter, through, foldedKey(service)]);
+  return JSON.stringify([token, datacenter, through, caseInsensitiveKey(service)]);
 }
 
 function tagsOf({ tags = [] }: HealthQuery): string {

@@ -38,7 +38,7 @@ import type { ReadBody } from "../../rpc/codec.ts";
 import { late } from "../../time/late-cancel.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError, failedWith, messageOf, shuttingDown } from "../../types/errors.ts";
+import { AgentError, hasErrorCode, messageOf, shuttingDown } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { ResponseDecoder } from "./answers.ts";
 import type { ServerCalls } from "./calls.ts";
@@ -227,7 +227,7 @@ export class ClientStore implements StoreApi {
       .catch((error: unknown) => {
         // Another datacenter does not know the local tokens of this one.
         const isHere = datacenter === this.#options.config().datacenter;
-        if (isHere && failedWith(error, "permission-denied") && messageOf(error).endsWith(unknownToken().message))
+        if (isHere && hasErrorCode(error, "permission-denied") && messageOf(error).endsWith(unknownToken().message))
           this.views.revoke(token);
         throw error;
       });

@@ -22,7 +22,7 @@ import { hasReplicaTag, serverOf } from "../members/servers.ts";
 import { lonelyMember } from "../members/tags.ts";
 import { isOutOfReach } from "./autopilot.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
-import { foldedName, sameName } from "../../types/names.ts";
+import { foldCase, sameName } from "../../types/names.ts";
 
 /** Every agent, also Consul's, registers its node with this key in its metadata. */
 export const agentMetaKey = "consul-network-segment";
@@ -117,7 +117,7 @@ export class Identities {
   /** Makes {@link refusalOf} consider an accepted command until the returned function is called. */
   reserve(command: Command): (() => void) | undefined {
     if (command.kind !== "register" || !this.#isPlacement(command)) return undefined;
-    const name = foldedName(command.node);
+    const name = foldCase(command.node);
     const pending = this.#pending.get(name) ?? { claim: command, count: 0 };
     pending.count++;
     this.#pending.set(name, pending);
@@ -140,7 +140,7 @@ export class Identities {
   #misplacement(command: RegisterCommand): string | undefined {
     if (!this.#isPlacement(command)) return undefined;
     // The catalog shows neither a move nor a service before it is applied.
-    const pending = this.#pending.get(foldedName(command.node))?.claim;
+    const pending = this.#pending.get(foldCase(command.node))?.claim;
     if (pending !== undefined && !fits(command, pending))
       return `The node ${pending.node} (${pending.address}) is being registered, so ${command.node} (${command.address}) must try again`;
     if (!command.skipNodeUpdate || command.service === undefined) return undefined;

@@ -26,7 +26,7 @@ import type { AgentConfig } from "../../config/config.ts";
 import type { Alarms, Clock, Counter, Logger, Metrics, Sample, Timer } from "../../ports/mod.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { sameData } from "../../types/same.ts";
+import { deepEqual } from "../../types/same.ts";
 import type { Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
 import type { Autopilot } from "./autopilot.ts";
@@ -150,7 +150,7 @@ export class Leader {
     const { catalog, currentConfig, raft, logger, routines } = this.#options;
     if (!this.#leading) return;
     for (const routine of routines()) await this.#logFailure("reconfigure", () => routine.reconfigure?.());
-    if (sameData(catalog.past.retention, currentConfig().retention)) return;
+    if (deepEqual(catalog.past.retention, currentConfig().retention)) return;
     await raft
       .write(this.#barrier())
       .catch((error: unknown) =>

@@ -28,7 +28,7 @@ import { hasReplicaTag, isAgent } from "../members/servers.ts";
 import { lonelyMember } from "../members/tags.ts";
 import { agentMetaKey, type Identities, isSameHost } from "./identities.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
-import { foldedName, sameName } from "../../types/names.ts";
+import { foldCase, sameName } from "../../types/names.ts";
 
 const interval: Millis = 60_000;
 /** The time to the next pass if gossip did not know all nodes. They have this long to come back. */
@@ -168,11 +168,11 @@ export class Reconciliation {
    */
   async #forgetUnknown(members: readonly Member[], overtaken: ReadonlySet<string>, turns: Turns): Promise<void> {
     if (!this.#leading) return;
-    const known = new Set(members.map(({ name }) => foldedName(name)));
+    const known = new Set(members.map(({ name }) => foldCase(name)));
     const unknownBefore = this.#unknown;
     const unknown: string[] = [];
     for (const check of this.#options.catalog.checksWithId(serfHealth)) {
-      if (check?.checkId === serfHealth && !known.has(foldedName(check.node))) unknown.push(check.node);
+      if (check?.checkId === serfHealth && !known.has(foldCase(check.node))) unknown.push(check.node);
       if (turns.over) await turns.next();
       if (!this.#leading) return;
     }

@@ -16,7 +16,7 @@ import { pause } from "../../ports/clock.ts";
 import type { Clock, Logger } from "../../ports/mod.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import { Turns } from "../../time/turns.ts";
-import { type Cancel, clientGone } from "../../types/cancel.ts";
+import { type Cancel, cancelledError } from "../../types/cancel.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { EpochMillis, LogIndex, Millis } from "../../types/ids.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
@@ -147,7 +147,7 @@ export async function writeAll<Item>(
   let fault: string | undefined;
   for (let at = 0; at < items.length; at += concurrentWritesMax) {
     if (turns.over) await turns.next();
-    if (cancel.aborted) throw clientGone();
+    if (cancel.aborted) throw cancelledError();
     const commands = items.slice(at, at + concurrentWritesMax).flatMap((item) => commandOf(item) ?? []);
     for (const result of await Promise.all(commands.map((command) => raft.write(command))))
       if (result.kind === "rejected") fault = `Cannot copy a record: ${result.message}`;

@@ -30,11 +30,11 @@ import type { StringMap } from "../../types/json.ts";
 import { type LocalCheck, type LocalService, tokenOf } from "../../api/local.ts";
 import { runNext } from "../../ports/clock.ts";
 import type { Clock, Logger, Random, Timer } from "../../ports/mod.ts";
-import { between } from "../../ports/random.ts";
+import { randomBetween } from "../../ports/random.ts";
 import { mapConcurrently } from "../../time/map-concurrently.ts";
-import { AgentError, failedWith, messageOf, noKnownServers, rejected } from "../../types/errors.ts";
+import { AgentError, hasErrorCode, messageOf, noKnownServers, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { sameData } from "../../types/same.ts";
+import { deepEqual } from "../../types/same.ts";
 import { checkKey, type LocalState, serviceKey } from "./local.ts";
 import { RowOwners } from "./row-owners.ts";
 import { SyncWaiters } from "./sync-waiters.ts";
@@ -151,7 +151,7 @@ export class AntiEntropy {
     const { random, clock } = this.#options;
     const [now, interval] = [clock.monotonic(), newsStagger * this.#scale()];
     this.#newsAt = Math.max(this.#newsAt + interval, now - (newsBurstMax - 1) * interval);
-    const stagger = interval === newsStagger ? 0 : between(random, 0, interval - newsStagger);
+    const stagger = interval === newsStagger ? 0 : randomBetween(random, 0, interval - newsStagger);
     const delay = Math.max(0, this.#newsAt - now) + stagger;
     if (delay === 0) this.#want(true);
     else this.#armFor(delay);
@@ -248,7 +248,7 @@ export class AntiEntropy {
   }
 
   #armEvery(interval: Millis): void {
-    if (!this.#stopped) this.#armFor(interval + between(this.#options.random, 0, interval * this.#scale()));
+    if (!this.#stopped) this.#armFor(interval + randomBetween(this.#options.random, 0, interval * this.#scale()));
   }
 
   /** Compares everything after `delay` at the latest. Changes in between do not postpone it. */
@@ -292,7 +292,7 @@ export class AntiEntropy {
     for (const [id, { service }] of this.#state.services) {
       const found = remoteServices.get(id);
       const theirs = found && sameName(found.service, service.service) ? found : undefined;
-      if (theirs !== undefined && service.enableTagOverride && !sameData(theirs.tags, service.tags))
+      if (theirs !== undefined && service.enableTagOverride && !deepEqual(theirs.tags, service.tags))
         this.#state.adoptTags(id, theirs.tags);
       const ours = this.#state.services.get(id)?.service ?? service;
       this.#state.markService(id, theirs !== undefined && sameService(theirs, ours, this.#accepted.has(ours)));
@@ -596,7 +596,7 @@ function keyOfCheck({ check }: LocalCheck): string {
 
 /** True if the catalog has refused one command. Without a server, all others would fail too. */
 function isRefusal(error: unknown): error is AgentError {
-  return failedWith(error, "rejected") && messageOf(error) !== noKnownServers;
+  return hasErrorCode(error, "rejected") && messageOf(error) !== noKnownServers;
 }
 
 /** Returns 1 up to 128 nodes, and one more for each doubling that has begun. */
@@ -610,9 +610,9 @@ function sameNode(theirs: NodeRecord, ours: NodeInfo, wasAccepted: boolean): boo
   return (
     theirs.id === ours.id &&
     theirs.address === ours.address &&
-    (wasAccepted ? isPartOf : sameData)(theirs.locality, ours.locality) &&
-    sameData(theirs.taggedAddresses ?? {}, ours.taggedAddresses) &&
-    sameData(theirs.meta ?? {}, ours.meta)
+    (wasAccepted ? isPartOf : deepEqual)(theirs.locality, ours.locality) &&
+    deepEqual(theirs.taggedAddresses ?? {}, ours.taggedAddresses) &&
+    deepEqual(theirs.meta ?? {}, ours.meta)
   );
 }
 
@@ -628,7 +628,7 @@ function sameService(theirs: ServiceRecord, ours: ServiceFields, wasAccepted: bo
     return { known: [known, Object.fromEntries(addresses)], later: { ports, socketPath, locality, proxy } };
   };
   const [left, right] = [split(fields), split(ours)];
-  return sameData(left.known, right.known) && (wasAccepted ? isPartOf : sameData)(left.later, right.later);
+  return deepEqual(left.known, right.known) && (wasAccepted ? isPartOf : deepEqual)(left.later, right.later);
 }
 
 /** True if `part` is `whole` with some fields left out, at any depth. */

@@ -18,7 +18,7 @@ import { CancelSource } from "../../time/cancel-source.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { JsonObject } from "../../types/json.ts";
-import { sameData } from "../../types/same.ts";
+import { deepEqual } from "../../types/same.ts";
 import type { LocalState, ServiceDefaults } from "./local.ts";
 import type { PersistedDefaults } from "./file-formats.ts";
 import type { Persisted } from "./persisted.ts";
@@ -112,7 +112,7 @@ export class CentralConfig implements ServiceDefaults {
       const entry = this.#options.state.services.get(id);
       const question = entry?.service.kind ? this.#questionOf(entry.service, entry) : undefined;
       if (question === undefined) this.#keep(id, undefined);
-      if (sameData(question, this.#followed.get(id)?.question)) continue;
+      if (deepEqual(question, this.#followed.get(id)?.question)) continue;
       this.#followed.get(id)?.stop();
       if (question === undefined) this.#followed.delete(id);
       else this.#followed.set(id, { question, stop: this.#follow(id, question) });
@@ -159,11 +159,11 @@ export class CentralConfig implements ServiceDefaults {
     const entry = state.services.get(id);
     if (entry === undefined) return;
     this.#keep(id, { id, name, config });
-    if (!sameData(this.merged(entry.service), entry.service)) state.setService(entry.service, entry.token, entry.isFromFile);
+    if (!deepEqual(this.merged(entry.service), entry.service)) state.setService(entry.service, entry.token, entry.isFromFile);
   }
 
   #keep(id: string, defaults: PersistedDefaults | undefined): void {
-    if (sameData(defaults, this.#defaults.get(id))) return;
+    if (deepEqual(defaults, this.#defaults.get(id))) return;
     if (defaults === undefined) this.#defaults.delete(id);
     else this.#defaults.set(id, defaults);
     this.#saved = this.#saved.then(() => this.#options.persisted?.saveDefaults(id, defaults));

@@ -10,7 +10,7 @@ import type { ClusterApi } from "../../api/cluster.ts";
 import type { StoreApi } from "../../api/store.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Logger, Random, Timer } from "../../ports/mod.ts";
-import { between } from "../../ports/random.ts";
+import { randomBetween } from "../../ports/random.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 
@@ -40,7 +40,7 @@ export class CoordinateSender {
   start(): void {
     const { clock, random, cluster } = this.#options;
     const interval = Math.max(intervalMin, (cluster.members("lan").length / updatesPerSecondMax) * 1000);
-    this.#timer = clock.after(interval + between(random, 0, interval), () => void this.#send());
+    this.#timer = clock.after(interval + randomBetween(random, 0, interval), () => void this.#send());
   }
 
   stop(): void {

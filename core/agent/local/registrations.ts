@@ -19,7 +19,7 @@ import { sidecarName, sidecarOf } from "../../definitions/sidecar.ts";
 import { checkTypeProblem, validateCheckDefinition, validateServiceDefinition } from "../../definitions/validate.ts";
 import type { Hooks } from "../../plugin/hooks.ts";
 import type { Clock, Random, Timer } from "../../ports/mod.ts";
-import { between } from "../../ports/random.ts";
+import { randomBetween } from "../../ports/random.ts";
 import type { Logger } from "../../ports/telemetry.ts";
 import { AgentError, badRequest, messageOf, rejected } from "../../types/errors.ts";
 import { sizeOf } from "../../catalog/model/size.ts";
@@ -386,7 +386,7 @@ export class Registrations implements LocalApi {
     if (owed === "later" && !this.#deferred.has(checkId)) {
       if (interval === 0) this.#state.flushOutput(checkId);
       else {
-        const delay = interval / 2 + between(this.#options.random, 0, interval);
+        const delay = interval / 2 + randomBetween(this.#options.random, 0, interval);
         this.#deferred.set(
           checkId,
           this.#options.clock.after(delay, () => {

@@ -15,7 +15,7 @@ import { type Clock, formatAddress, type Logger, type Random, shuffle } from "..
 import { CancelSource } from "../../time/cancel-source.ts";
 import { messageOf, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { sameData } from "../../types/same.ts";
+import { deepEqual } from "../../types/same.ts";
 
 type PoolKind = "lan" | "wan";
 
@@ -151,7 +151,7 @@ export class Discoveries {
   #note(followed: Followed, addresses: readonly string[], error: string): Discovered {
     const { clock, logger } = this.#options;
     const { pool, provider, latest } = followed;
-    if (!this.#stopping.aborted && !sameData([latest?.addresses, latest?.error], [addresses, error])) {
+    if (!this.#stopping.aborted && !deepEqual([latest?.addresses, latest?.error], [addresses, error])) {
       const fields = { cluster: pool.toUpperCase(), provider };
       if (error === "") logger.log("info", "Discovered servers", { ...fields, servers: listed(addresses) });
       else logger.log("error", "Cannot discover address", { ...fields, error });

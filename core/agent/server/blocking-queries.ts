@@ -21,7 +21,7 @@ import type { Answers, Query, QueryKind, QueryOf, Topic } from "../../catalog/mo
 import type { Subscription, Unwatch } from "../../catalog/tables/watch.ts";
 import { filteredIf, type Blocking, type ReadMeta, type Shared, type SharedRead } from "../../api/store.ts";
 import { type Clock, runSoon } from "../../ports/clock.ts";
-import { between, type Random } from "../../ports/random.ts";
+import { randomBetween, type Random } from "../../ports/random.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { shuttingDown } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
@@ -132,9 +132,9 @@ export class QueryCache {
    * Returns the result of an earlier {@link read} with this key, if nothing it depends on has
    * changed.
    */
-  now<Rendered extends object>(key: string, holdsBack?: (query: Query) => boolean): Shared<Rendered> | undefined {
+  now<Rendered extends object>(key: string, blocks?: (query: Query) => boolean): Shared<Rendered> | undefined {
     const entry = this.#entries.get(key);
-    if (entry?.shared === undefined || entry.follower?.changed !== false || holdsBack?.(entry.request.query)) return undefined;
+    if (entry?.shared === undefined || entry.follower?.changed !== false || blocks?.(entry.request.query)) return undefined;
     entry.used = true;
     this.#options.onQuery?.(entry.request.query, entry.found);
     return this.#withMeta(entry, entry.shared) as Shared<Rendered>;
@@ -366,7 +366,7 @@ export class QueryCache {
   #blockingWait({ minIndex, wait, cancel }: Blocking): BlockingWait {
     const { clock, random, limits } = this.#options;
     const asked = wait > 0 ? Math.min(wait, limits.maxWait) : limits.defaultWait;
-    return { minIndex, deadline: clock.monotonic() + asked + between(random, 0, asked * jitterShare), cancel };
+    return { minIndex, deadline: clock.monotonic() + asked + randomBetween(random, 0, asked * jitterShare), cancel };
   }
 
   #wait(entry: Entry, blockingWait: BlockingWait): Promise<Shared<object>> {

@@ -18,7 +18,7 @@
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Timer } from "../../ports/mod.ts";
 import { late } from "../../time/late-cancel.ts";
-import { type Cancel, clientGone } from "../../types/cancel.ts";
+import { type Cancel, cancelledError } from "../../types/cancel.ts";
 import { AgentError, leadershipLost, noLeader, shuttingDown } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
@@ -159,7 +159,7 @@ export class LeaderForwarder {
    * too many requests wait already, and with `cancelled` if the client is gone.
    */
   #hold(deadline: Millis, pause: Millis | undefined, cancel: Cancel | undefined): Promise<void> {
-    if (cancel?.aborted === true) return Promise.reject(clientGone());
+    if (cancel?.aborted === true) return Promise.reject(cancelledError());
     if (this.#held.size >= heldMax) return Promise.reject(noLeader());
     const { clock } = this.#options;
     return new Promise((resolve, reject) => {
@@ -169,7 +169,7 @@ export class LeaderForwarder {
         this.#held.delete(held);
         settle();
       };
-      const onCancel = (): void => end(() => reject(clientGone()));
+      const onCancel = (): void => end(() => reject(cancelledError()));
       const held: Held = {
         release: () => end(resolve),
         refuse: () => end(() => reject(shuttingDown())),

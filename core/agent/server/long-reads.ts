@@ -17,7 +17,7 @@ import { answerOf, type LongEvaluation, type QueryKind } from "../../catalog/mod
 import type { Subscription } from "../../catalog/tables/watch.ts";
 import { filteredIf, type ReadMeta, type SharedRead } from "../../api/store.ts";
 import { type Clock, runSoon, type Timer } from "../../ports/clock.ts";
-import { type Cancel, clientGone } from "../../types/cancel.ts";
+import { type Cancel, cancelledError } from "../../types/cancel.ts";
 import { AgentError, shuttingDown } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import { late } from "../../time/late-cancel.ts";
@@ -215,7 +215,7 @@ export class LongReads {
   /** Throws if nobody waits for the answer any more. */
   #requireAsker(job: Job): void {
     if (this.#stopped) throw shuttingDown();
-    if (job.askers.every(({ cancel }) => cancel?.aborted === true)) throw clientGone();
+    if (job.askers.every(({ cancel }) => cancel?.aborted === true)) throw cancelledError();
   }
 
   #answer(askers: readonly Asker[], made: RenderedResult): void {

@@ -28,7 +28,7 @@ import { serverGauges } from "./gauges.ts";
 import { leaveFault } from "./leave.ts";
 import { serverStats } from "./stats.ts";
 import type { ServerContext } from "../../plugin/rpc.ts";
-import { queryPrerequisites, restoreRefusals, rpcMethods, serverProtocols } from "../../plugin/server.ts";
+import { queryPrerequisites, restoreBlockers, rpcMethods, serverProtocols } from "../../plugin/server.ts";
 import type { RpcServer } from "../../rpc/server.ts";
 import { ServerRpc } from "./rpc.ts";
 import { assembleServer, type ServerComponents, type ServerNetwork } from "./assemble.ts";
@@ -136,7 +136,7 @@ export class Server implements Role {
     const { extensions, runtime, tls, config, currentConfig } = this.#options;
     const { catalog, store, acl, resolver, peers, datacenters, snapshots } = this.#components;
     store.dependOn(extensions(queryPrerequisites));
-    store.refuseRestores(extensions(restoreRefusals)[0]);
+    store.refuseRestores(extensions(restoreBlockers)[0]);
     const methods = extensions(rpcMethods);
     for (const method of methods) this.rpc.register(method);
     const unverifiedMethods = methods.filter((method) => method.allowsUnverifiedCallers).map(({ name }) => name);

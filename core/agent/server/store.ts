@@ -124,7 +124,7 @@ export class ServerStore implements StoreApi {
   ): Promise<{ meta: ReadMeta; answer: Answers[Kind] }> {
     const remote = this.#remote(options.datacenter);
     if (remote !== undefined) return remote.read<Kind>(query, options);
-    for (const prerequisite of this.#prerequisites) if (prerequisite.holdsBack(query)) await prerequisite.prepare();
+    for (const prerequisite of this.#prerequisites) if (prerequisite.blocks(query)) await prerequisite.prepare();
     return this.#options.metrics.timed(query, this.#options.clock, this.#read<Kind>(query, options, view));
   }
 
@@ -184,7 +184,7 @@ export class ServerStore implements StoreApi {
     catalog: Pick<CatalogView, "isLong" | "evaluate"> = this.#options.catalog,
   ): { meta: ReadMeta; answer: Answers[Kind] } | undefined {
     if (!this.isFresh(consistency)) return undefined;
-    if (this.#holdsBack(query)) return undefined;
+    if (this.#blocks(query)) return undefined;
     // Only the rendering of a node's services takes long.
     if (query.kind !== "nodeServices" && catalog.isLong(query)) return undefined;
     const { index, answer, isFiltered } = catalog.evaluate<Kind>(query);
@@ -198,22 +198,22 @@ export class ServerStore implements StoreApi {
   ): Promise<Shared<Rendered>> {
     const remote = this.#remote(request.options.datacenter);
     if (remote !== undefined) return remote.readShared(request, blocking);
-    for (const prerequisite of this.#prerequisites) if (prerequisite.holdsBack(request.query)) await prerequisite.prepare();
+    for (const prerequisite of this.#prerequisites) if (prerequisite.blocks(request.query)) await prerequisite.prepare();
     const at = blocking !== undefined && blocking.minIndex > 0 ? "once" : "soon";
     await this.#readBarrier.reach(request.options.consistency, { cancel: blocking?.cancel, at });
     const shared = await this.#options.queryCache.read(request, blocking);
     // The change that ended the wait may be the first of several that belong together.
-    if (at === "once" && this.#holdsBack(request.query)) return this.readShared(request, { ...blocking, minIndex: 0, wait: 0 });
+    if (at === "once" && this.#blocks(request.query)) return this.readShared(request, { ...blocking, minIndex: 0, wait: 0 });
     if (request.options.consistency === "stale" || this.#options.raft.isLeader()) return shared;
     return { meta: this.#metaFor(request.options.consistency, shared.meta), rendered: shared.rendered };
   }
 
   sharedNow<Rendered extends object>(key: string, consistency: Consistency): Shared<Rendered> | undefined {
-    return this.isFresh(consistency) ? this.#options.queryCache.now<Rendered>(key, this.#holdsBack) : undefined;
+    return this.isFresh(consistency) ? this.#options.queryCache.now<Rendered>(key, this.#blocks) : undefined;
   }
 
-  readonly #holdsBack = (query: Query): boolean => {
-    for (const prerequisite of this.#prerequisites) if (prerequisite.holdsBack(query)) return true;
+  readonly #blocks = (query: Query): boolean => {
+    for (const prerequisite of this.#prerequisites) if (prerequisite.blocks(query)) return true;
     return false;
   };
 

@@ -10,7 +10,7 @@ import type { AclCommand, AclRow } from "../model/acl-records.ts";
 import { type AclTables, putAclRecord } from "../tables/acl-tables.ts";
 import { successorOf } from "../tables/plain-table.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 
@@ -22,7 +22,7 @@ export function applyAcl(tables: Tables, index: LogIndex, command: AclCommand): 
     case "aclPut":
       return put(tables, index, command, command.index);
     case "aclDelete":
-      if (tables.acl[command.table].delete(foldedKey(command.id)) === undefined) return false;
+      if (tables.acl[command.table].delete(caseInsensitiveKey(command.id)) === undefined) return false;
       for (const dependent of dependentsOf(tables.acl, command)) applyAcl(tables, index, dependent);
       tables.bump(topics.acl(command.table), index);
       return true;
@@ -47,7 +47,7 @@ export function dependentsOf(acl: AclTables, deletion: Deletion, rowsMax = Numbe
   for (const table of ["bindingRules", "tokens"] as const)
     acl[table].scanBy(
       "authMethod",
-      `${foldedKey(deletion.id)}\0`,
+      `${caseInsensitiveKey(deletion.id)}\0`,
       (row) => isSpared(row) || found.push({ kind: "aclDelete", table, id: row.id }) < rowsMax,
     );
   return found.slice(0, rowsMax);
@@ -60,7 +60,7 @@ export function bootstrapFault(given: LogIndex, last: LogIndex): string {
 }
 
 function put(tables: Tables, index: LogIndex, row: AclRow, expected: LogIndex | undefined): boolean {
-  const before = tables.acl[row.table].get(foldedKey(row.record.id));
+  const before = tables.acl[row.table].get(caseInsensitiveKey(row.record.id));
   if (expected !== undefined && expected !== (before?.modifyIndex ?? 0)) return false;
   const conflict = conflictOf(tables.acl, row, expected === 0);
   if (conflict !== undefined) throw new CommandRejected(conflict);
@@ -73,18 +73,20 @@ function put(tables: Tables, index: LogIndex, row: AclRow, expected: LogIndex | 
 
 /** Consul's text if the record does not fit the others. */
 export function conflictOf(acl: AclTables, { table, record }: AclRow, isMadeHere = false): string | undefined {
-  const isOther = ({ id }: { readonly id: string }): boolean => foldedKey(id) !== foldedKey(record.id);
+  const isOther = ({ id }: { readonly id: string }): boolean => caseInsensitiveKey(id) !== caseInsensitiveKey(record.id);
   const missing = (method: string): string | undefined =>
-    acl.authMethods.get(foldedKey(method)) === undefined ? `cannot find auth method with name ${goQuote(method)}` : undefined;
+    acl.authMethods.get(caseInsensitiveKey(method)) === undefined
+      ? `cannot find auth method with name ${goQuote(method)}`
+      : undefined;
   switch (table) {
     case "tokens":
-      if (acl.tokens.by("secretHash", foldedKey(record.secretHash)).some(isOther))
+      if (acl.tokens.by("secretHash", caseInsensitiveKey(record.secretHash)).some(isOther))
         return "Invalid Token: SecretID is already in use";
       // A global token may come from the primary datacenter, whose auth methods stay there.
       return (record.isLocal || isMadeHere) && record.authMethod !== "" ? missing(record.authMethod) : undefined;
     case "policies":
     case "roles": {
-      if (!acl[table].by("name", foldedKey(record.name)).some(isOther)) return undefined;
+      if (!acl[table].by("name", caseInsensitiveKey(record.name)).some(isOther)) return undefined;
       const noun = table === "roles" ? "Role" : "Policy";
       return `Invalid ${noun}: A ${noun} with Name ${goQuote(record.name)} already exists`;
     }

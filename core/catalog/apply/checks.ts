@@ -6,7 +6,7 @@ import { markCheck } from "../tables/invalidation.ts";
 import { missingNode, missingService, CommandRejected } from "../model/command-rejected.ts";
 import { shareCheckFields } from "../model/shared-fields.ts";
 import { endSessionsOfCheck } from "./sessions.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 
 /**
@@ -14,12 +14,12 @@ import type { Tables } from "../tables/tables.ts";
  * of the service shows only when the check is registered again (as in Consul 1.8).
  */
 export function putCheck(tables: Tables, index: LogIndex, node: string, fields: CheckFields, now: LeaderTime): void {
-  if (tables.nodes.get(foldedKey(node)) === undefined) throw new CommandRejected(missingNode);
-  const service = fields.serviceId === "" ? undefined : tables.services.get(foldedKey(node, fields.serviceId));
+  if (tables.nodes.get(caseInsensitiveKey(node)) === undefined) throw new CommandRejected(missingNode);
+  const service = fields.serviceId === "" ? undefined : tables.services.get(caseInsensitiveKey(node, fields.serviceId));
   if (fields.serviceId !== "" && service === undefined) throw new CommandRejected(missingService);
 
   if (fields.checkId === "") throw new CommandRejected("failed inserting check: object missing primary index");
-  const before = tables.checks.get(foldedKey(node, fields.checkId));
+  const before = tables.checks.get(caseInsensitiveKey(node, fields.checkId));
   const status = fields.status === "" ? "critical" : fields.status;
   const check: CheckRecord = {
     node,
@@ -61,7 +61,7 @@ export function putCheck(tables: Tables, index: LogIndex, node: string, fields: 
 
 /** Deletes a check, which ends the sessions that depend on it. Harmless for an unknown check. */
 export function deleteCheck(tables: Tables, index: LogIndex, node: string, checkId: string): void {
-  const check = tables.checks.delete(foldedKey(node, checkId));
+  const check = tables.checks.delete(caseInsensitiveKey(node, checkId));
   if (check === undefined) return;
   tables.note({ kind: "check", before: check, after: undefined });
   markCheck(tables, check, index);

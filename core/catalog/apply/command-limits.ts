@@ -11,7 +11,7 @@ import type { Command, CommandResult, RegisterCommand, TxnOp } from "../model/co
 import { findNodeById } from "./nodes.ts";
 import { endedBy } from "./split.ts";
 import type { ServiceFields, SessionRecord } from "../model/records.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { excessiveRead, type TxnError } from "./txn.ts";
 
@@ -46,7 +46,7 @@ function faultyProxy(ops: readonly TxnOp[]): TxnError | undefined {
 function copiesLongNames(tables: Tables, { node, service, checks }: RegisterCommand): boolean {
   let length = 0;
   return checks.some(({ serviceId }) => {
-    const owner = serviceId === "" ? undefined : tables.services.get(foldedKey(node, serviceId));
+    const owner = serviceId === "" ? undefined : tables.services.get(caseInsensitiveKey(node, serviceId));
     length += node.length + Math.max(service?.service.length ?? 0, owner?.service.length ?? 0);
     return length > copiedNamesLengthMax;
   });
@@ -85,11 +85,13 @@ function effectOf(tables: Tables, op: TxnOp, max: number): number {
     // A node that takes a new name loses what is registered under the old one.
     const renamed = deletes || op.node.id === "" ? undefined : findNodeById(tables, op.node.id)?.node;
     const gone = deletes ? op.node.node : renamed;
-    return gone === undefined || (!deletes && foldedKey(gone) === foldedKey(op.node.node)) ? 0 : effectOfNode(tables, gone, max);
+    return gone === undefined || (!deletes && caseInsensitiveKey(gone) === caseInsensitiveKey(op.node.node))
+      ? 0
+      : effectOfNode(tables, gone, max);
   }
   if (op.on === "service") {
     if (!deletes) return 0;
-    const checks = tables.checks.by("instance", foldedKey(op.node), foldedKey(op.service.id));
+    const checks = tables.checks.by("instance", caseInsensitiveKey(op.node), caseInsensitiveKey(op.service.id));
     return checks.length + locksOf(tables, endedBy(tables, op.node, checks), max);
   }
   const { status, checkId, name } = op.check;
@@ -98,7 +100,7 @@ function effectOf(tables: Tables, op: TxnOp, max: number): number {
 }
 
 function effectOfNode(tables: Tables, node: string, max: number): number {
-  const key = foldedKey(node);
+  const key = caseInsensitiveKey(node);
   const rows = tables.services.rows(key).length + tables.checks.rows(key).length;
   return rows > max ? rows : rows + locksOf(tables, tables.sessions.by("node", key), max);
 }

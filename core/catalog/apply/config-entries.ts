@@ -12,7 +12,7 @@ import { successorOf, underTopic } from "../tables/plain-table.ts";
 import { type Answers, atLeastOne, type Evaluation, type QueryOf, type Selecting } from "../model/queries.ts";
 import type { ConfigEntryRecord, ConnectCommandOf } from "../model/connect-records.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 
@@ -48,13 +48,13 @@ export function deleteConfigEntry(tables: Tables, index: LogIndex, command: Conn
   if (before === undefined) return true;
   if (command.index !== undefined && command.index !== before.modifyIndex) return false;
   if (Kind === intentionsKind) putIntentionsEntry(tables, index, { Kind, Name });
-  else tables.configEntries.delete(foldedKey(Kind, Name));
+  else tables.configEntries.delete(caseInsensitiveKey(Kind, Name));
   afterChange(tables, index, { before: before.entry, after: undefined }, command);
   return true;
 }
 
 export function findEntry(tables: Tables, kind: string, name: string): ConfigEntryRecord | undefined {
-  return kind === intentionsKind ? intentionsEntry(tables, name) : tables.configEntries.get(foldedKey(kind, name));
+  return kind === intentionsKind ? intentionsEntry(tables, name) : tables.configEntries.get(caseInsensitiveKey(kind, name));
 }
 
 function afterChange(tables: Tables, index: LogIndex, change: EntryChange, { isCopy }: EntryCommand): void {
@@ -94,9 +94,9 @@ export function configEntries(
     if (entryKinds.includes(intentionsKind)) {
       const names = new Set<string>();
       for (const { destination } of tables.intentions.rows()) {
-        const row = names.has(foldedKey(destination.name)) ? undefined : intentionsEntry(tables, destination.name);
+        const row = names.has(caseInsensitiveKey(destination.name)) ? undefined : intentionsEntry(tables, destination.name);
         if (row !== undefined) rows.push(row);
-        names.add(foldedKey(destination.name));
+        names.add(caseInsensitiveKey(destination.name));
         yield;
       }
     }

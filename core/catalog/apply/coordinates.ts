@@ -1,9 +1,9 @@
 /** Network coordinates of nodes, and distances between them (Vivaldi). */
 import type { LogIndex } from "../../types/ids.ts";
-import { sameData } from "../../types/same.ts";
+import { deepEqual } from "../../types/same.ts";
 import type { CoordinateEntry } from "../model/queries.ts";
 import type { Coordinate } from "../../types/coordinate.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 
@@ -13,8 +13,8 @@ import { topics } from "../tables/watch.ts";
  */
 export function updateCoordinates(tables: Tables, index: LogIndex, updates: readonly CoordinateEntry[]): void {
   for (const { node, segment, coordinate } of updates) {
-    if (tables.nodes.get(foldedKey(node)) === undefined) continue;
-    if (sameData(tables.coordinates.get(foldedKey(node, segment))?.coordinate, coordinate)) continue;
+    if (tables.nodes.get(caseInsensitiveKey(node)) === undefined) continue;
+    if (deepEqual(tables.coordinates.get(caseInsensitiveKey(node, segment))?.coordinate, coordinate)) continue;
     tables.coordinates.put({ node, segment, coordinate });
     tables.bump(topics.coordinates, index);
     tables.touch(topics.coordinate(node));

@@ -7,10 +7,10 @@ import { needsHttp, providersOf } from "../../connect/intentions.ts";
 import { type IntentionsEntry, intentionsKind, intentionsOf } from "../../connect/service-intentions.ts";
 import { goQuote } from "../../go/text.ts";
 import { AgentError } from "../../types/errors.ts";
-import { sameData } from "../../types/same.ts";
+import { deepEqual } from "../../types/same.ts";
 import { entryCheckStepsMax } from "../../types/work-limits.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
 
@@ -49,7 +49,7 @@ function checkWith(tables: Tables, { before, after }: EntryChange, find: FindEnt
     throw new CommandRejected(
       "MutualTLSMode cannot become permissive: set AllowEnablingPermissiveMutualTLS in the mesh entry first",
     );
-  if (sameData(decisivePart(before), decisivePart(after))) return;
+  if (deepEqual(decisivePart(before), decisivePart(after))) return;
   const changed = kind === "proxy-defaults" ? tables.configEntries.rows().map(({ entry }) => entry) : [after, before];
   check.chainsThrough(changed.filter((entry) => entry !== undefined));
   if (kind !== "proxy-defaults") return;
@@ -95,7 +95,7 @@ class EntryCheck {
   gateway(entry: ConfigEntry): void {
     const { Kind, Name } = entry;
     const other = Kind === "ingress-gateway" ? "terminating-gateway" : "ingress-gateway";
-    if (this.#tables.configEntries.get(foldedKey(other, Name)) !== undefined)
+    if (this.#tables.configEntries.get(caseInsensitiveKey(other, Name)) !== undefined)
       throw new CommandRejected(
         `cannot create a "${Kind}" config entry with name ${goQuote(Name)}, a "${other}" config entry with that name already exists`,
       );
@@ -127,9 +127,9 @@ class EntryCheck {
       if (entry.Kind === "ingress-gateway") gateways.push(entry);
       if (!entry.Kind.startsWith("service-") || this.#chains.has(entry.Name)) continue;
       this.#chainOf(entry.Name);
-      if (entry.Kind === "service-defaults" && this.#tables.intentions.hasBy("needsHttp", foldedKey(entry.Name)))
+      if (entry.Kind === "service-defaults" && this.#tables.intentions.hasBy("needsHttp", caseInsensitiveKey(entry.Name)))
         this.speaksHttp(entry.Name);
-      const naming = this.#tables.configEntries.by("named", foldedKey(entry.Name));
+      const naming = this.#tables.configEntries.by("named", caseInsensitiveKey(entry.Name));
       this.#spend(naming.length);
       for (const row of naming) reached.add(row.entry);
     }
@@ -178,7 +178,7 @@ class EntryCheck {
 
 export function entryFinder(tables: Tables, resultFilter?: ResultFilter): FindEntry {
   return <Kind extends EntryKind>(kind: Kind, name: string) => {
-    const row = tables.configEntries.get(foldedKey(kind, name));
+    const row = tables.configEntries.get(caseInsensitiveKey(kind, name));
     if (row === undefined) return undefined;
     resultFilter?.shapedBy(row);
     return row.entry as ConfigEntry<Kind>;

@@ -13,7 +13,7 @@ import { atLeastOne, type Selecting, type Topic } from "../model/queries.ts";
 import type { ServiceRecord } from "../model/records.ts";
 import type { ConfigEntryRecord, GatewayLinkRecord } from "../model/connect-records.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 import type { ConfigEntry } from "../../connect/config-entries.ts";
@@ -54,10 +54,10 @@ export interface Gateways {
 }
 
 export function gatewaysOf(tables: Tables, service: string, kind: GatewayKind): Gateways {
-  const naming = tables.configEntries.by("named", foldedKey(service), kind);
+  const naming = tables.configEntries.by("named", caseInsensitiveKey(service), kind);
   const open = tables.configEntries.by("named", wildcard, kind);
   const entries = open.length > 0 && isUnderWildcard(tables, service, kind) ? [...new Set([...naming, ...open])] : naming;
-  entries.sort((left, right) => compareAsUtf8(foldedKey(left.entry.Name), foldedKey(right.entry.Name)));
+  entries.sort((left, right) => compareAsUtf8(caseInsensitiveKey(left.entry.Name), caseInsensitiveKey(right.entry.Name)));
   const deciding = [...entries.map(({ entry }) => entry.Name), ...(open.length > 0 ? [service] : [])];
   const inMesh = open.length > 0 && kind === "ingress-gateway" ? [topics.connect(service)] : [];
   return {
@@ -74,7 +74,7 @@ export function markLinks(tables: Tables, entry: ConfigEntry, index: LogIndex): 
 }
 
 function gatewayEntry(tables: Tables, gateway: string): ConfigEntryRecord | undefined {
-  return gatewayKinds.flatMap((kind) => tables.configEntries.get(foldedKey(kind, gateway)) ?? [])[0];
+  return gatewayKinds.flatMap((kind) => tables.configEntries.get(caseInsensitiveKey(kind, gateway)) ?? [])[0];
 }
 
 function* linkRecords(
@@ -83,7 +83,7 @@ function* linkRecords(
   index: LogIndex,
   resultFilter?: ResultFilter,
 ): Steps<readonly GatewayLinkRecord[]> {
-  const keyOf = ({ Service, Port = 0 }: GatewayLink): string => foldedKey(Service.Name, String(Port).padStart(5));
+  const keyOf = ({ Service, Port = 0 }: GatewayLink): string => caseInsensitiveKey(Service.Name, String(Port).padStart(5));
   const links = new Map<string, GatewayLinkRecord>();
   // A link that names its service comes last, and so replaces that of a wildcard.
   for (const link of [...(yield* expanded(tables, stated.filter(isWildcard))), ...stated.filter((link) => !isWildcard(link))]) {
@@ -119,7 +119,7 @@ function* expanded(tables: Tables, wildcards: readonly GatewayLink[]): Steps<rea
 
 function isUnderWildcard(tables: Tables, service: string, kind: GatewayKind): boolean {
   let isFound = false;
-  tables.services.scanBy("name", `${foldedKey(service)}\0`, (row) => {
+  tables.services.scanBy("name", `${caseInsensitiveKey(service)}\0`, (row) => {
     isFound = matchesWildcard(tables, row, kind);
     return !isFound;
   });
@@ -129,7 +129,7 @@ function isUnderWildcard(tables: Tables, service: string, kind: GatewayKind): bo
 /** Ingress gateways reach only services in the mesh, and terminating ones no native instance. */
 function matchesWildcard(tables: Tables, { kind, service, connectNative }: ServiceRecord, gateway: GatewayKind): boolean {
   if (kind !== "" || service === "consul") return false;
-  return gateway === "ingress-gateway" ? tables.services.hasBy("connect", foldedKey(service)) : !connectNative;
+  return gateway === "ingress-gateway" ? tables.services.hasBy("connect", caseInsensitiveKey(service)) : !connectNative;
 }
 
 function isWildcard({ Service }: GatewayLink): boolean {

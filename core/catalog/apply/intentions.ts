@@ -23,13 +23,13 @@ import {
 import { goQuote } from "../../go/text.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { isEmpty } from "../../types/json.ts";
-import { sameData } from "../../types/same.ts";
+import { deepEqual } from "../../types/same.ts";
 import { intentionsPerDestinationMax } from "../../types/work-limits.ts";
 import { successorOf } from "../tables/plain-table.ts";
 import { nonExistent, CommandRejected } from "../model/command-rejected.ts";
 import type { IntentionRecord, ConnectCommandOf } from "../model/connect-records.ts";
 import { intentionKey } from "../tables/connect-tables.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { idKey } from "../model/uuid.ts";
 import { topics } from "../tables/watch.ts";
@@ -59,7 +59,7 @@ export function exceedsAt(tables: Tables, side: Side, end: IntentionEnd, rowsMax
 }
 
 function keyParts({ namespace, name }: IntentionEnd): readonly string[] {
-  return [foldedKey(namespace), foldedKey(name)];
+  return [caseInsensitiveKey(namespace), caseInsensitiveKey(name)];
 }
 
 /** The rows behind the entry with this name. */
@@ -85,7 +85,7 @@ export function putIntentionsEntry(tables: Tables, index: LogIndex, entry: Inten
 export function entryWith(tables: Tables, intention: Intention): IntentionsEntry {
   const { source, destination, meta } = intention;
   const entry = intentionsEntry(tables, destination.name)?.entry ?? { Kind: intentionsKind, Name: destination.name };
-  if (!isEmpty(meta) && !sameData(meta, entry.Meta))
+  if (!isEmpty(meta) && !deepEqual(meta, entry.Meta))
     throw new CommandRejected("Meta must not be specified, or should be unchanged during an update. It belongs to the entry");
   const others = intentionsOf(entry);
   const at = others.findIndex((other) => sameEnd("source", other.source, source));

@@ -17,7 +17,7 @@ import type { NodeRecord, ServiceFields } from "../model/records.ts";
 import { CommandRejected, refusingWith } from "../model/command-rejected.ts";
 import { deleteService, putService } from "./services.ts";
 import { endSessionsOfNode } from "./sessions.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { idFault, idKey } from "../model/uuid.ts";
 import { serviceFault } from "../model/validate-service.ts";
@@ -34,7 +34,7 @@ export function register(tables: Tables, index: LogIndex, command: RegisterComma
   const service = command.service === undefined ? undefined : withServiceId(command.service);
 
   const node = nodeOf(command);
-  const known = tables.nodes.get(foldedKey(command.node));
+  const known = tables.nodes.get(caseInsensitiveKey(command.node));
   const changes = known === undefined || (!command.skipNodeUpdate && !sameNode(known, node));
   if (changes)
     refusingWith(
@@ -49,7 +49,7 @@ export function register(tables: Tables, index: LogIndex, command: RegisterComma
   }
   for (const check of command.checks) {
     const owner = check.node ?? command.node;
-    if (foldedKey(owner) !== foldedKey(command.node))
+    if (caseInsensitiveKey(owner) !== caseInsensitiveKey(command.node))
       throw new CommandRejected(`check node ${goQuote(owner)} does not match node ${goQuote(command.node)}`);
     const checkId = check.checkId === "" ? check.name : check.checkId;
     refusingWith(
@@ -74,10 +74,10 @@ export function deregister(tables: Tables, index: LogIndex, command: DeregisterC
 
 /** Registers or updates a node. The same registration again changes nothing. */
 export function putNode(tables: Tables, index: LogIndex, node: NodeFields): void {
-  let before = tables.nodes.get(foldedKey(node.node));
+  let before = tables.nodes.get(caseInsensitiveKey(node.node));
   if (node.id !== "") {
     const owner = findNodeById(tables, node.id);
-    if (owner !== undefined && foldedKey(owner.node) !== foldedKey(node.node)) {
+    if (owner !== undefined && caseInsensitiveKey(owner.node) !== caseInsensitiveKey(node.node)) {
       const taken = nameTaken(tables, node, false);
       if (taken !== undefined)
         throw new CommandRejected(`Error while renaming Node ID: ${goQuote(node.id)} (${node.address}): ${taken}`);
@@ -89,29 +89,29 @@ export function putNode(tables: Tables, index: LogIndex, node: NodeFields): void
       if (taken !== undefined) throw new CommandRejected(`Error while renaming Node ID: ${goQuote(node.id)}: ${taken}`);
     }
   }
-  if (before !== undefined && sameNode(before, node) && tables.nodes.get(foldedKey(node.node)) !== undefined) return;
+  if (before !== undefined && sameNode(before, node) && tables.nodes.get(caseInsensitiveKey(node.node)) !== undefined) return;
   // Readers that found the node by the beginning of its old ID no longer find it. To them, the node
   // is gone.
   if (before !== undefined && before.id !== "" && before.id !== node.id) tables.bump(topics.nodeExtinctions, index);
   const after = extended(node, { createIndex: before?.createIndex ?? index, modifyIndex: index });
-  tables.note({ kind: "node", before: tables.nodes.get(foldedKey(node.node)), after });
+  tables.note({ kind: "node", before: tables.nodes.get(caseInsensitiveKey(node.node)), after });
   tables.nodes.put(after);
   markNode(tables, node.node, index);
 }
 
 /** Deletes a node with everything on it. Harmless for an unknown node. */
 export function deleteNode(tables: Tables, index: LogIndex, name: string): void {
-  const folded = foldedKey(name);
+  const folded = caseInsensitiveKey(name);
   const node = tables.nodes.get(folded);
   if (node === undefined) return;
   for (const service of tables.services.rows(folded)) deleteService(tables, index, name, service.id);
   for (const check of tables.checks.rows(folded)) deleteCheck(tables, index, name, check.checkId);
   for (const entry of tables.coordinates.rows(folded)) {
-    tables.coordinates.delete(foldedKey(entry.node, entry.segment));
+    tables.coordinates.delete(caseInsensitiveKey(entry.node, entry.segment));
     tables.bump(topics.coordinates, index);
     tables.touch(topics.coordinate(entry.node));
   }
-  tables.nodes.delete(foldedKey(name));
+  tables.nodes.delete(caseInsensitiveKey(name));
   tables.note({ kind: "node", before: node, after: undefined });
   tables.bump(topics.nodeExtinctions, index);
   markNode(tables, name, index);
@@ -144,10 +144,10 @@ export function withServiceId<Fields extends ServiceFields>(service: Fields): Fi
  * without an ID may lose its name.
  */
 function nameTaken(tables: Tables, node: NodeFields, fromNameless: boolean): string | undefined {
-  const holder = tables.nodes.get(foldedKey(node.node));
+  const holder = tables.nodes.get(caseInsensitiveKey(node.node));
   if (holder === undefined || holder.id === node.id) return undefined;
   if (holder.id === "" && fromNameless) return undefined;
-  const health = tables.checks.get(foldedKey(holder.node, serfHealth));
+  const health = tables.checks.get(caseInsensitiveKey(holder.node, serfHealth));
   // A node without that check is an external one, and one whose check is critical is gone. Their
   // names may be reused.
   if (health === undefined || health.status === "critical") return undefined;

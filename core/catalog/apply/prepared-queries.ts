@@ -5,7 +5,7 @@ import { queriesPerSessionMax } from "../../types/work-limits.ts";
 import { successorOf } from "../tables/plain-table.ts";
 import { nonExistent, CommandRejected } from "../model/command-rejected.ts";
 import { isNamed, type PreparedQuery, type PreparedQueryRecord, type ConnectCommandOf } from "../model/connect-records.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { idKey, idLookupFault } from "../model/uuid.ts";
 import { topics } from "../tables/watch.ts";
@@ -52,5 +52,5 @@ export function deletePreparedQuery(tables: Tables, index: LogIndex, id: string)
 
 /** "" finds the template without a name. */
 export function queryNamed(tables: Tables, name: string): PreparedQueryRecord | undefined {
-  return tables.preparedQueries.by("name", foldedKey(name)).find((query) => sameName(query.name, name));
+  return tables.preparedQueries.by("name", caseInsensitiveKey(name)).find((query) => sameName(query.name, name));
 }

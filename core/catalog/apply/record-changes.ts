@@ -1,7 +1,7 @@
 /** Puts the effects of a command into the log of changes and the history of keys (changes.ts). */
 import { goQuote } from "../../go/text.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { sameData } from "../../types/same.ts";
+import { deepEqual } from "../../types/same.ts";
 import { forgottenPerEntryMax, historyPrefixesMax, historyPrefixLengthMax } from "../../types/work-limits.ts";
 import type { Effect, HistoryRule } from "../model/changes.ts";
 import type { BarrierCommand } from "../model/commands.ts";
@@ -55,7 +55,7 @@ function keepVersion(tables: Tables, { before, after }: Effect<"key">, versionsM
 export function recordLeader(tables: Tables, { leadership }: BarrierCommand): void {
   if (leadership === undefined) return;
   const { changes } = tables;
-  const hasNewLimits = !sameData(changes.retention, leadership.retention);
+  const hasNewLimits = !deepEqual(changes.retention, leadership.retention);
   changes.retention = leadership.retention;
   if (hasNewLimits) purgeHistory(tables);
   if (changes.leader?.term === leadership.leader.term) return;
@@ -79,7 +79,7 @@ export function setHistory(tables: Tables, index: LogIndex, { prefix, isEnabled 
     throw new CommandRejected(
       `Cannot switch the history of ${goQuote(prefix)}: there are ${historyPrefixesMax} prefixes already. Switch another one off`,
     );
-  if (sameData(rules, history.rules)) return;
+  if (deepEqual(rules, history.rules)) return;
   history.rules = rules;
   tables.bump(topics.historyRules, index);
   if (!isEnabled) purgeHistory(tables);

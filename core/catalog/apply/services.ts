@@ -6,7 +6,7 @@ import { markService } from "../tables/invalidation.ts";
 import type { ServiceFields, ServiceRecord } from "../model/records.ts";
 import { missingNode, CommandRejected } from "../model/command-rejected.ts";
 import { shareServiceFields } from "../model/shared-fields.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { metaFault } from "../model/validate-service.ts";
 import { topics } from "../tables/watch.ts";
@@ -14,14 +14,14 @@ import { sameName } from "../../types/names.ts";
 
 /** Registers or updates a service. The same registration again changes nothing. */
 export function putService(tables: Tables, index: LogIndex, node: string, fields: ServiceFields): void {
-  const host = tables.nodes.get(foldedKey(node));
+  const host = tables.nodes.get(caseInsensitiveKey(node));
   if (host === undefined) throw new CommandRejected(missingNode);
   const fault = metaFault(fields.meta);
   if (fault !== undefined)
     throw new CommandRejected(`Invalid Service Meta for node ${node} and serviceID ${fields.id}: ${fault}`);
   // The checks of a service without an ID would be those of its node, and would go with it.
   if (fields.id === "") throw new CommandRejected("failed inserting service: object missing primary index");
-  const before = tables.services.get(foldedKey(node, fields.id));
+  const before = tables.services.get(caseInsensitiveKey(node, fields.id));
   if (before !== undefined && before.node === node && sameService(before, fields)) return;
   const service: ServiceRecord = {
     node,
@@ -59,14 +59,14 @@ export function putService(tables: Tables, index: LogIndex, node: string, fields
  * unknown service.
  */
 export function deleteService(tables: Tables, index: LogIndex, node: string, id: string): void {
-  const service = tables.services.get(foldedKey(node, id));
+  const service = tables.services.get(caseInsensitiveKey(node, id));
   if (service === undefined) return;
-  for (const check of tables.checks.by("instance", foldedKey(node), foldedKey(id))) {
+  for (const check of tables.checks.by("instance", caseInsensitiveKey(node), caseInsensitiveKey(id))) {
     deleteCheck(tables, index, node, check.checkId);
   }
   // Consul 1.8 raises the index of the checks here even when there were none.
   tables.bump(topics.checks, index);
-  tables.services.delete(foldedKey(node, id));
+  tables.services.delete(caseInsensitiveKey(node, id));
   tables.note({ kind: "service", before: service, after: undefined });
   afterLoss(tables, service, index);
   markService(tables, service, index);
@@ -77,7 +77,7 @@ export function deleteService(tables: Tables, index: LogIndex, node: string, id:
  * instance, is forgotten.
  */
 function afterLoss(tables: Tables, lost: ServiceRecord, index: LogIndex): void {
-  if (tables.services.hasBy("name", foldedKey(lost.service))) {
+  if (tables.services.hasBy("name", caseInsensitiveKey(lost.service))) {
     tables.bump(topics.service(lost.service), index);
     return;
   }

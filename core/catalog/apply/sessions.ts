@@ -15,7 +15,7 @@ import { markCheck } from "../tables/invalidation.ts";
 import { deletePreparedQuery } from "./prepared-queries.ts";
 import type { CheckRecord, CheckStatus, SessionRecord } from "../model/records.ts";
 import { missingNode, CommandRejected } from "../model/command-rejected.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { idKey, idLookupFault } from "../model/uuid.ts";
 import { topics } from "../tables/watch.ts";
@@ -27,10 +27,10 @@ export function createSession(tables: Tables, index: LogIndex, fields: NewSessio
   if (fields.behavior !== "release" && fields.behavior !== "delete") {
     throw new CommandRejected(`Invalid session behavior: ${String(fields.behavior)}`);
   }
-  if (tables.nodes.get(foldedKey(fields.node)) === undefined) throw new CommandRejected(missingNode);
+  if (tables.nodes.get(caseInsensitiveKey(fields.node)) === undefined) throw new CommandRejected(missingNode);
   const checkIds = checksOf(fields);
   for (const checkId of checkIds) {
-    const check = tables.checks.get(foldedKey(fields.node, checkId));
+    const check = tables.checks.get(caseInsensitiveKey(fields.node, checkId));
     if (check === undefined) throw new CommandRejected(`Missing check '${checkId}' registration`);
     if (check.status === "critical" && check.type !== sessionType)
       throw new CommandRejected(`Check '${checkId}' is in ${check.status} state`);
@@ -55,7 +55,7 @@ function setSessionChecks(
   output: string,
 ): readonly CheckRecord[] {
   if (name === "") return [];
-  const before = [...tables.checks.rows(foldedKey(node))].filter(
+  const before = [...tables.checks.rows(caseInsensitiveKey(node))].filter(
     (check) => check.type === sessionType && check.definition["SessionName"] === name && check.status !== status,
   );
   return before.map((old) => {
@@ -83,7 +83,7 @@ export function endSession(tables: Tables, index: LogIndex, id: string, locksMax
   }
   tables.sessions.delete(idKey(session.id));
   tables.note({ kind: "session", before: session, after: undefined });
-  for (const checkId of checksOf(session)) tables.sessionChecks.delete(foldedKey(session.node, checkId, session.id));
+  for (const checkId of checksOf(session)) tables.sessionChecks.delete(caseInsensitiveKey(session.node, checkId, session.id));
   markSession(tables, session, index);
   releaseLocks(tables, index, session, held);
   for (const query of tables.preparedQueries.by("session", idKey(session.id))) deletePreparedQuery(tables, index, query.id);
@@ -103,11 +103,12 @@ function releaseLocks(tables: Tables, index: LogIndex, session: SessionRecord, h
 
 /** Ends the sessions that depend on this check. */
 export function endSessionsOfCheck(tables: Tables, index: LogIndex, node: string, checkId: string): void {
-  for (const row of tables.sessionChecks.rows(foldedKey(node), foldedKey(checkId))) endSession(tables, index, row.session);
+  for (const row of tables.sessionChecks.rows(caseInsensitiveKey(node), caseInsensitiveKey(checkId)))
+    endSession(tables, index, row.session);
 }
 
 export function endSessionsOfNode(tables: Tables, index: LogIndex, node: string): void {
-  for (const session of tables.sessions.by("node", foldedKey(node))) endSession(tables, index, session.id);
+  for (const session of tables.sessions.by("node", caseInsensitiveKey(node))) endSession(tables, index, session.id);
 }
 
 /** All checks that a session depends on, from each of the fields that can name them. */

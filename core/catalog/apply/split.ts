@@ -14,7 +14,7 @@ import { dependentsOf } from "./acl.ts";
 import type { Command } from "../model/commands.ts";
 import type { CheckFields, LeaderTime, SessionRecord } from "../model/records.ts";
 import { locksPerEntryMax, rowsPerEntryMax } from "../../types/work-limits.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { idKey } from "../model/uuid.ts";
 
@@ -37,7 +37,7 @@ export function splitCommand(tables: Tables, command: Command): readonly Command
     case "deregister": {
       const { node, serviceId = "", checkId = "", now } = command;
       if (serviceId !== "") {
-        const checks = tables.checks.by("instance", foldedKey(node), foldedKey(serviceId));
+        const checks = tables.checks.by("instance", caseInsensitiveKey(node), caseInsensitiveKey(serviceId));
         return endingsOf(tables, endedBy(tables, node, checks), now);
       }
       return checkId !== "" ? endingsOf(tables, endedBy(tables, node, [{ checkId }]), now) : partsOfNode(tables, node, now);
@@ -63,7 +63,7 @@ export function endedBy(tables: Tables, node: string, checks: readonly { readonl
   if (tables.sessions.size === 0) return none;
   return checks.flatMap(({ checkId }) =>
     tables.sessionChecks
-      .rows(foldedKey(node), foldedKey(checkId))
+      .rows(caseInsensitiveKey(node), caseInsensitiveKey(checkId))
       .flatMap((row) => tables.sessions.get(idKey(row.session)) ?? []),
   );
 }
@@ -77,7 +77,7 @@ function endingsOf(tables: Tables, sessions: readonly SessionRecord[], now: Lead
 }
 
 function partsOfNode(tables: Tables, node: string, now: LeaderTime): readonly Command[] {
-  const key = foldedKey(node);
+  const key = caseInsensitiveKey(node);
   const endings = endingsOf(tables, tables.sessions.by("node", key), now);
   if (endings.length > 0) return endings;
   const services = tables.services.rows(key);

@@ -16,7 +16,7 @@ import { checkNodeFields, deleteNode, findNodeById, putNode, withServiceId } fro
 import type { KvRecord, LeaderTime, NodeRecord } from "../model/records.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import { deleteService, putService } from "./services.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { idFault } from "../model/uuid.ts";
 import { serviceFault } from "../model/validate-service.ts";
@@ -251,7 +251,7 @@ function runKv(tables: Tables, index: LogIndex, op: KvTxnOp): readonly TxnResult
 function runNode(tables: Tables, index: LogIndex, op: NodeTxnOp): readonly TxnResult[] {
   const { modifyIndex, ...node } = op.node;
   const found = (): NodeRecord | undefined => {
-    if (node.id === "") return tables.nodes.get(foldedKey(node.node));
+    if (node.id === "") return tables.nodes.get(caseInsensitiveKey(node.node));
     const fault = idFault(node.id);
     if (fault !== undefined) throw new CommandRejected(`node lookup by ID failed, wrong UUID: ${fault} for '${node.id}'`);
     return findNodeById(tables, node.id);
@@ -260,7 +260,7 @@ function runNode(tables: Tables, index: LogIndex, op: NodeTxnOp): readonly TxnRe
     kind: "Node",
     name: () => `node ${goQuote(node.node)}`,
     expected: modifyIndex,
-    current: tables.nodes.get(foldedKey(node.node))?.modifyIndex,
+    current: tables.nodes.get(caseInsensitiveKey(node.node))?.modifyIndex,
     get: () => {
       const record = found();
       return record === undefined ? [] : [{ on: "node", record }];
@@ -273,7 +273,7 @@ function runNode(tables: Tables, index: LogIndex, op: NodeTxnOp): readonly TxnRe
 function runService(tables: Tables, index: LogIndex, op: ServiceTxnOp): readonly TxnResult[] {
   const { modifyIndex, ...given } = op.service;
   const service = op.verb === "get" ? given : withServiceId(given);
-  const key = foldedKey(op.node, service.id);
+  const key = caseInsensitiveKey(op.node, service.id);
   return runVerb(op, {
     kind: "Service",
     name: () => `service ${goQuote(service.id)} on node ${goQuote(op.node)}`,
@@ -291,7 +291,7 @@ function runService(tables: Tables, index: LogIndex, op: ServiceTxnOp): readonly
 function runCheck(tables: Tables, index: LogIndex, op: CheckTxnOp, now: LeaderTime): readonly TxnResult[] {
   const { modifyIndex, ...given } = op.check;
   const check = op.verb !== "get" && given.checkId === "" ? { ...given, checkId: given.name } : given;
-  const key = foldedKey(op.node, check.checkId);
+  const key = caseInsensitiveKey(op.node, check.checkId);
   return runVerb(op, {
     kind: "Check",
     name: () => `check ${goQuote(check.checkId)} on node ${goQuote(op.node)}`,

@@ -1,5 +1,5 @@
 /** The IDs of checks that agents make themselves. */
-import { foldedName, sameName } from "../../types/names.ts";
+import { foldCase, sameName } from "../../types/names.ts";
 
 /** The leader keeps this check for each member of the gossip pool. */
 export const serfHealth = "serfHealth";
@@ -20,7 +20,7 @@ export function maintenanceIdOf(serviceId: string): string {
  * ordinary ID. Another service's check under such an ID would keep the owner from using it.
  */
 export function reservedFor(checkId: string): string | undefined {
-  const folded = foldedName(checkId);
+  const folded = foldCase(checkId);
   if (folded === nodeMaintenanceId || sameName(checkId, serfHealth)) return "";
   return folded.startsWith(serviceMaintenancePrefix) ? checkId.slice(serviceMaintenancePrefix.length) : undefined;
 }

@@ -2,7 +2,7 @@
  * Decides when a registration changes nothing. Agents repeat their registrations, and a repetition
  * must move no index and wake nobody.
  */
-import { sameData } from "../../types/same.ts";
+import { deepEqual } from "../../types/same.ts";
 import type { CheckRecord, NodeRecord, ServiceFields } from "./records.ts";
 
 type NodeFields = Omit<NodeRecord, "createIndex" | "modifyIndex">;
@@ -13,9 +13,9 @@ export function sameNode(left: NodeFields, right: NodeFields): boolean {
     left.node === right.node &&
     left.address === right.address &&
     left.datacenter === right.datacenter &&
-    sameData(left.taggedAddresses, right.taggedAddresses) &&
-    sameData(left.meta, right.meta) &&
-    sameData(left.locality, right.locality)
+    deepEqual(left.taggedAddresses, right.taggedAddresses) &&
+    deepEqual(left.meta, right.meta) &&
+    deepEqual(left.locality, right.locality)
   );
 }
 
@@ -30,13 +30,13 @@ export function sameService(left: ServiceFields, right: ServiceFields): boolean 
     left.connectNative === right.connectNative &&
     left.weights.passing === right.weights.passing &&
     left.weights.warning === right.weights.warning &&
-    sameData(left.tags, right.tags) &&
-    sameData(left.meta, right.meta) &&
-    sameData(left.taggedAddresses, right.taggedAddresses) &&
-    sameData(left.ports, right.ports) &&
+    deepEqual(left.tags, right.tags) &&
+    deepEqual(left.meta, right.meta) &&
+    deepEqual(left.taggedAddresses, right.taggedAddresses) &&
+    deepEqual(left.ports, right.ports) &&
     left.socketPath === right.socketPath &&
-    sameData(left.locality, right.locality) &&
-    sameData(left.proxy, right.proxy)
+    deepEqual(left.locality, right.locality) &&
+    deepEqual(left.proxy, right.proxy)
   );
 }
 
@@ -55,7 +55,7 @@ export function sameCheck(left: CheckContent, right: CheckContent): boolean {
     left.interval === right.interval &&
     left.timeout === right.timeout &&
     left.exposedPort === right.exposedPort &&
-    sameData(left.serviceTags, right.serviceTags) &&
-    sameData(left.definition, right.definition)
+    deepEqual(left.serviceTags, right.serviceTags) &&
+    deepEqual(left.definition, right.definition)
   );
 }

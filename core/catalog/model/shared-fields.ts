@@ -4,7 +4,7 @@
  */
 import { isEmpty } from "../../types/json.ts";
 import type { CheckRecord, NodeRecord, ServiceRecord } from "./records.ts";
-import { sameData } from "../../types/same.ts";
+import { deepEqual } from "../../types/same.ts";
 
 type Unpublished<Row> = { -readonly [Field in keyof Row]: Row[Field] };
 
@@ -22,7 +22,7 @@ export function shareCheckFields(check: Unpublished<CheckRecord>, service: Servi
   if (check.node === service?.node) check.node = service.node;
   if (check.serviceId === service?.id) check.serviceId = service.id;
   if (check.serviceName === service?.service) check.serviceName = service.service;
-  if (service !== undefined && sameData(check.serviceTags, service.tags)) check.serviceTags = service.tags;
+  if (service !== undefined && deepEqual(check.serviceTags, service.tags)) check.serviceTags = service.tags;
   check.status = statuses[statuses.indexOf(check.status)] ?? check.status;
   if (isEmpty(check.definition)) check.definition = noDefinition;
 }

@@ -4,7 +4,7 @@ import { finish, type Steps } from "../../types/steps.ts";
 import type { AclAnswers, AclListKind, AclQuery, Grants, Link, RoleRecord, TokenRecord } from "../model/acl-records.ts";
 import { type AclTables, expiryPrefix } from "../tables/acl-tables.ts";
 import { atLeastOne, type Evaluation, type QueryOf, type Selecting, type Topic } from "../model/queries.ts";
-import { foldedKey, type Table } from "../tables/table.ts";
+import { caseInsensitiveKey, type Table } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 
@@ -49,7 +49,7 @@ function answerTo(tables: Tables, query: AclQuery): AclAnswers[AclQuery["kind"]]
   const { acl } = tables;
   switch (query.kind) {
     case "aclToken": {
-      const token = acl.tokens.get(foldedKey(query.id));
+      const token = acl.tokens.get(caseInsensitiveKey(query.id));
       return token && linkedToken(acl, token);
     }
     case "aclTokens":
@@ -65,9 +65,9 @@ function answerTo(tables: Tables, query: AclQuery): AclAnswers[AclQuery["kind"]]
       return role && linkedRole(acl, role);
     }
     case "aclAuthMethod":
-      return acl.authMethods.get(foldedKey(query.id));
+      return acl.authMethods.get(caseInsensitiveKey(query.id));
     case "aclBindingRule":
-      return acl.bindingRules.get(foldedKey(query.id));
+      return acl.bindingRules.get(caseInsensitiveKey(query.id));
     case "aclGrants": {
       const token = find(acl.tokens, query);
       return token && grantsOf(acl, token);
@@ -88,7 +88,7 @@ function find<Row, Index extends string>(
   table: Table<Row, Index>,
   { by, value }: { readonly by: "id" | NoInfer<Index>; readonly value: string },
 ): Row | undefined {
-  return by === "id" ? table.get(foldedKey(value)) : table.by(by, foldedKey(value))[0];
+  return by === "id" ? table.get(caseInsensitiveKey(value)) : table.by(by, caseInsensitiveKey(value))[0];
 }
 
 /** A long list is made and rendered in turns. */
@@ -127,16 +127,16 @@ function* list(acl: AclTables, query: QueryOf<AclListKind>): Steps<AclAnswers[Ac
     case "aclAuthMethods":
       return acl.authMethods.rows();
     case "aclBindingRules":
-      return query.authMethod ? acl.bindingRules.by("authMethod", foldedKey(query.authMethod)) : acl.bindingRules.rows();
+      return query.authMethod ? acl.bindingRules.by("authMethod", caseInsensitiveKey(query.authMethod)) : acl.bindingRules.rows();
     default:
       return unreachable(query);
   }
 }
 
 function candidates({ tokens }: AclTables, { ids, authMethod }: QueryOf<"aclTokens">): readonly TokenRecord[] {
-  if (authMethod) return tokens.by("authMethod", foldedKey(authMethod));
+  if (authMethod) return tokens.by("authMethod", caseInsensitiveKey(authMethod));
   if (ids === undefined || ids.length > lookedUpMax) return tokens.rows();
-  return [...new Set(ids.map((id) => foldedKey(id)))].sort().flatMap((key) => tokens.get(key) ?? []);
+  return [...new Set(ids.map((id) => caseInsensitiveKey(id)))].sort().flatMap((key) => tokens.get(key) ?? []);
 }
 
 function isListed(token: TokenRecord, { policy, role, service, isLocal = token.isLocal }: QueryOf<"aclTokens">): boolean {
@@ -156,7 +156,7 @@ function* linkedRows<Row>(rows: readonly Row[], link: (row: Row) => Row, matches
 }
 
 function selects(wanted: string | undefined, links: readonly Link[]): boolean {
-  return !wanted || links.some(({ id }) => foldedKey(id) === foldedKey(wanted));
+  return !wanted || links.some(({ id }) => caseInsensitiveKey(id) === caseInsensitiveKey(wanted));
 }
 
 function grantsOf(acl: AclTables, token: TokenRecord): Grants {
@@ -179,7 +179,7 @@ function linkedRole(acl: AclTables, role: RoleRecord): RoleRecord {
 
 /** The records that still exist, each once. */
 function targets<Row>(table: Table<Row, "name">, links: readonly Link[]): readonly Row[] {
-  return [...new Set(links.flatMap(({ id }) => table.get(foldedKey(id)) ?? []))];
+  return [...new Set(links.flatMap(({ id }) => table.get(caseInsensitiveKey(id)) ?? []))];
 }
 
 function linkTo({ id, name }: Link): Link {

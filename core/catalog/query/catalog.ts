@@ -8,7 +8,7 @@ import type { CheckRecord, NodeRecord, ServiceRecord } from "../model/records.ts
 import { hasMeta, select, type Selectable } from "./select.ts";
 import { compileFilter } from "../filter/filter.ts";
 import type { ServiceName, ServiceSummary } from "../tables/service-names.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { idPrefixKey } from "../model/uuid.ts";
 import { topics } from "../tables/watch.ts";
@@ -77,7 +77,7 @@ function* summarizedNames(tables: Tables): Steps<readonly ServiceName[]> {
   for (const name of names) {
     if (name.summary !== undefined) continue;
     // The index ignores case, so this finds the instances of all spellings.
-    for (const summary of yield* summaries(tables.services.by("name", foldedKey(name.service))))
+    for (const summary of yield* summaries(tables.services.by("name", caseInsensitiveKey(name.service))))
       (tables.serviceNames.get(summary.item.service) as ServiceName).summary = summary;
     yield;
   }
@@ -97,7 +97,7 @@ function* selectedServices(
     if (matches !== undefined || ++seen % rowsBetweenPauses === 0) yield;
     if (resultFilter?.service(service) === false) continue;
     if (matches !== undefined || pairs.length > 0) {
-      const node = tables.nodes.get(foldedKey(service.node));
+      const node = tables.nodes.get(caseInsensitiveKey(service.node));
       if (node === undefined || resultFilter?.node(node) === false) continue;
       if (!hasMeta(node, pairs) || matches?.({ node, service }) === false) continue;
     }
@@ -125,7 +125,7 @@ function* summaries(instances: readonly ServiceRecord[]): Steps<readonly Service
 
 /** The node with this name or, if there is none, the only one whose ID begins like this. */
 export function findNode(tables: Tables, text: string): { readonly node: NodeRecord | undefined; readonly byId: boolean } {
-  const named = tables.nodes.get(foldedKey(text));
+  const named = tables.nodes.get(caseInsensitiveKey(text));
   const byId = named === undefined && text.length >= idPrefixLengthMin;
   return { node: byId ? nodeByIdPrefix(tables, text) : named, byId };
 }
@@ -161,7 +161,7 @@ function* servicesOn(
 ): Steps<Answers["nodeServices"]> {
   const matches = compileFilter(filter, serviceFields, filterBudget(tables.isFrozen));
   if (node === undefined || resultFilter?.node(node) === false) return undefined;
-  const all = tables.services.rows(foldedKey(node.node));
+  const all = tables.services.rows(caseInsensitiveKey(node.node));
   const services = resultFilter === undefined ? all : yield* filtered(all, (service) => resultFilter.service(service));
   return { node, services: matches === undefined ? services : yield* filtered(services, matches) };
 }
@@ -183,7 +183,7 @@ export function nodeChecks(
   query: QueryOf<"nodeChecks">,
   resultFilter?: ResultFilter,
 ): Selecting<Answers["nodeChecks"]> {
-  const answer = select(tables, tables.checks.rows(foldedKey(query.node)), query, checkRows, resultFilter);
+  const answer = select(tables, tables.checks.rows(caseInsensitiveKey(query.node)), query, checkRows, resultFilter);
   return {
     index: atLeastOne(tables.maxIndex(topics.checks)),
     answer,
@@ -197,7 +197,7 @@ export function serviceChecks(
   query: QueryOf<"serviceChecks">,
   resultFilter?: ResultFilter,
 ): Selecting<Answers["serviceChecks"]> {
-  const answer = select(tables, tables.checks.by("service", foldedKey(query.service)), query, checkRows, resultFilter);
+  const answer = select(tables, tables.checks.by("service", caseInsensitiveKey(query.service)), query, checkRows, resultFilter);
   const own = topics.serviceChecks(query.service);
   if (isFiltered(query.nodeMeta)) {
     const index = tables.indexOf(topics.service(query.service)) ?? tables.maxIndex(topics.nodes, topics.services, topics.checks);

@@ -37,7 +37,7 @@ import {
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
-import { foldedName } from "../../types/names.ts";
+import { foldCase } from "../../types/names.ts";
 
 type Asked = QueryOf<"changes">;
 
@@ -256,11 +256,11 @@ function isFiltered({ prefix, service, node }: ChangeSelection): boolean {
 /** Tests the effects of the kinds that {@link kindsOf} gives. */
 function matcher(selection: ChangeSelection): (effect: Effect) => boolean {
   const { kinds, prefix = "" } = selection;
-  const [service, node] = [selection.service, selection.node].map((name) => name && foldedName(name));
+  const [service, node] = [selection.service, selection.node].map((name) => name && foldCase(name));
   const wantsAllChecks = kinds === undefined || kinds.includes("check");
   const isNamed = (record: NamedRecord | undefined) =>
     record !== undefined &&
-    (foldedName(record.node) === node || (service !== undefined && foldedName(serviceNameOf(record) ?? "\0") === service));
+    (foldCase(record.node) === node || (service !== undefined && foldCase(serviceNameOf(record) ?? "\0") === service));
   return ({ kind, before, after }) => {
     if (kind === "key") return (after ?? before)?.key.startsWith(prefix) === true;
     if (kind === "tree") return before !== undefined && (before.prefix.startsWith(prefix) || prefix.startsWith(before.prefix));

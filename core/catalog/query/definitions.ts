@@ -33,7 +33,7 @@ import type { AclListKind, AclQuery } from "../model/acl-records.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
 import { checksSince, underlying } from "./since.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 import type { LogIndex } from "../../types/ids.ts";
@@ -88,18 +88,20 @@ const definitions: { readonly [Kind in QueryKind]: QueryDefinition<Kind> } = {
   checkedInstances: inSteps<"checkedInstances">(withDefaults(checkedInstances, ofInstances), areInstancesLong),
   nodeServices: inSteps<"nodeServices">(withDefaults(nodeServices, ofNode), (tables, query) => {
     const { node } = findNode(tables, query.node);
-    return node !== undefined && tables.services.exceeds(shortRowsMax, undefined, foldedKey(node.node));
+    return node !== undefined && tables.services.exceeds(shortRowsMax, undefined, caseInsensitiveKey(node.node));
   }),
-  nodeChecks: inSteps(nodeChecks, (tables, { node }) => tables.checks.exceeds(shortRowsMax, "instance", foldedKey(node))),
+  nodeChecks: inSteps(nodeChecks, (tables, { node }) =>
+    tables.checks.exceeds(shortRowsMax, "instance", caseInsensitiveKey(node)),
+  ),
   serviceChecks: inSteps(serviceChecks, (tables, { service }) =>
-    tables.checks.exceeds(shortRowsMax, "service", foldedKey(service)),
+    tables.checks.exceeds(shortRowsMax, "service", caseInsensitiveKey(service)),
   ),
   checksInState: inSteps(checksInState, (tables, { state }) =>
     state === "any" ? tables.checks.size > shortRowsMax : tables.checks.exceeds(shortRowsMax, "status", state),
   ),
   checksSince: inSteps(checksSince, (tables, query) => isLong(tables, underlying(query))),
   nodeInfo: atOnce(nodeInfo, (tables, { node }) =>
-    [tables.services, tables.checks].some((table) => table.exceeds(shortRowsMax, undefined, foldedKey(node))),
+    [tables.services, tables.checks].some((table) => table.exceeds(shortRowsMax, undefined, caseInsensitiveKey(node))),
   ),
   nodeDump: ofDump(),
   serviceDump: ofDump(),
@@ -108,7 +110,9 @@ const definitions: { readonly [Kind in QueryKind]: QueryDefinition<Kind> } = {
 
   session: short(session),
   sessions: atOnce(sessions, (tables) => tables.sessions.size > shortRowsMax),
-  nodeSessions: atOnce(nodeSessions, (tables, { node }) => tables.sessions.exceeds(shortRowsMax, "node", foldedKey(node))),
+  nodeSessions: atOnce(nodeSessions, (tables, { node }) =>
+    tables.sessions.exceeds(shortRowsMax, "node", caseInsensitiveKey(node)),
+  ),
   coordinate: short(coordinate),
   coordinates: atOnce(coordinates, (tables) => tables.coordinates.size > shortRowsMax),
 

@@ -13,7 +13,7 @@ import { compileFilter } from "../filter/filter.ts";
 import { checkedInstanceFields, type FieldTable, nodeInfoFields } from "../filter/filter-fields.ts";
 import { type Answers, atLeastOne, type Evaluation, type QueryOf, type Topic } from "../model/queries.ts";
 import type { CheckedInstance, CheckRecord, NodeInfo, NodeRecord } from "../model/records.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
@@ -68,7 +68,7 @@ export function nodeInfo(
   { node: name }: QueryOf<"nodeInfo">,
   resultFilter?: ResultFilter,
 ): Evaluation<Answers["nodeInfo"]> {
-  const key = foldedKey(name);
+  const key = caseInsensitiveKey(name);
   const node = tables.nodes.get(key);
   const whole = node && { node, services: tables.services.rows(key), checks: tables.checks.rows(key) };
   return {
@@ -101,7 +101,7 @@ function* instancesOf(nodes: Iterable<WholeNode>, kind: string | undefined): Gen
   for (const { node, services, checks } of nodes) {
     const byService = new Map<string, CheckRecord[]>();
     for (const check of checks) {
-      const id = foldedKey(check.serviceId);
+      const id = caseInsensitiveKey(check.serviceId);
       const known = byService.get(id);
       if (known === undefined) byService.set(id, [check]);
       else known.push(check);
@@ -109,7 +109,7 @@ function* instancesOf(nodes: Iterable<WholeNode>, kind: string | undefined): Gen
     const ofNode = byService.get("") ?? [];
     for (const service of services) {
       if (kind !== undefined && service.kind !== kind) continue;
-      yield { node, service, checks: [...ofNode, ...(byService.get(foldedKey(service.id)) ?? [])] };
+      yield { node, service, checks: [...ofNode, ...(byService.get(caseInsensitiveKey(service.id)) ?? [])] };
     }
   }
 }

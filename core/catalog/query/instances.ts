@@ -17,7 +17,7 @@ import {
 } from "../model/queries.ts";
 import type { CheckedInstance, NodeRecord, ServiceInstance, ServiceRecord } from "../model/records.ts";
 import { hasMeta, hasTags, select } from "./select.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
@@ -76,18 +76,18 @@ export interface InstanceLookup {
 export function instanceLookup(tables: () => Tables): InstanceLookup {
   return {
     one(node, id) {
-      const service = tables().services.get(foldedKey(node, id));
+      const service = tables().services.get(caseInsensitiveKey(node, id));
       const instance = service && withNode(tables(), service);
       return instance && withChecks(tables(), instance);
     },
-    onNode: (node) => tables().services.rows(foldedKey(node)),
+    onNode: (node) => tables().services.rows(caseInsensitiveKey(node)),
     of(selection) {
       const found = find(tables(), selection);
       return { rows: found.rows, index: indexOf(tables(), found, nodesServicesAndChecks).index };
     },
     indexOf(selection) {
       const { service, through } = selection;
-      const hasInstances = through === undefined && tables().services.exceeds(0, "name", foldedKey(service));
+      const hasInstances = through === undefined && tables().services.exceeds(0, "name", caseInsensitiveKey(service));
       return hasInstances ? atLeastOne(tables().maxIndex(topics.service(service))) : this.of(selection).index;
     },
     terminatingGateways: (service) => gatewaysOf(tables(), service, gatewayKindOf.connect),
@@ -95,7 +95,7 @@ export function instanceLookup(tables: () => Tables): InstanceLookup {
 }
 
 export function areInstancesLong(tables: Tables, query: ServiceSelection): boolean {
-  if (query.through === undefined) return tables.services.exceeds(shortRowsMax, "name", foldedKey(query.service));
+  if (query.through === undefined) return tables.services.exceeds(shortRowsMax, "name", caseInsensitiveKey(query.service));
   return tables.services.size > shortRowsMax && find(tables, query).rows.length > shortRowsMax;
 }
 
@@ -144,7 +144,7 @@ function* checkedInstancesOf(
 ): Steps<readonly CheckedInstance[]> {
   // An invalid filter is refused even without rows.
   if (rows.length === 0 && !query.filter) return [];
-  const reuse = tables.recentInstances.of(foldedKey(query.through ?? "", query.service), rows.length);
+  const reuse = tables.recentInstances.of(caseInsensitiveKey(query.through ?? "", query.service), rows.length);
   const instances = yield* tagged(tables, rows, query, resultFilter, (instance) => reuse(withChecks(tables, instance)));
   const selected = yield* select(tables, instances, query, { fields: checkedInstanceFields, nodeOf, isShown }, resultFilter);
   return byHealth(selected, query);
@@ -199,16 +199,17 @@ interface Found {
 }
 
 function find(tables: Tables, { service, through }: ServiceSelection, resultFilter?: ResultFilter): Found {
-  if (through === undefined) return { rows: tables.services.by("name", foldedKey(service)), names: [service], awaited: [] };
+  if (through === undefined)
+    return { rows: tables.services.by("name", caseInsensitiveKey(service)), names: [service], awaited: [] };
   const gateways = gatewaysOf(tables, service, gatewayKindOf[through]);
   if (resultFilter?.visibility.shows("service", service) === true) resultFilter.indexMin = tables.maxIndex(...gateways.indexed);
   const ofGateways = gateways.entries.flatMap((row) => {
     // Hidden instances are dropped later. The entry counts, because it shapes the answer.
     resultFilter?.configEntry(row);
-    return tables.services.by("name", foldedKey(row.entry.Name));
+    return tables.services.by("name", caseInsensitiveKey(row.entry.Name));
   });
   if (through === "ingress") return { rows: ofGateways, names: namesOf(ofGateways), awaited: gateways.wakes, gateways };
-  const rows = tables.services.by("connect", foldedKey(service)).concat(ofGateways);
+  const rows = tables.services.by("connect", caseInsensitiveKey(service)).concat(ofGateways);
   return {
     rows,
     names: rows.length > 0 ? namesOf(rows) : [service],
@@ -247,7 +248,7 @@ function indexOfServices(tables: Tables, found: Found, wider: readonly Topic[]):
 
 function namesOf(rows: readonly ServiceRecord[]): string[] {
   const names = new Map<string, string>();
-  for (const row of rows) names.set(foldedKey(row.service), row.service);
+  for (const row of rows) names.set(caseInsensitiveKey(row.service), row.service);
   return [...names.values()];
 }
 
@@ -278,14 +279,14 @@ function* tagged<Instance extends ServiceInstance>(
 }
 
 function withNode(tables: Tables, service: ServiceRecord): ServiceInstance | undefined {
-  const node: NodeRecord | undefined = tables.nodes.get(foldedKey(service.node));
+  const node: NodeRecord | undefined = tables.nodes.get(caseInsensitiveKey(service.node));
   return node && { node, service };
 }
 
 /** The node's checks come first, then the service's. */
 function withChecks(tables: Tables, { node, service }: ServiceInstance): CheckedInstance {
-  const ofNode = tables.checks.by("instance", foldedKey(service.node), "");
-  const ofService = tables.checks.by("instance", foldedKey(service.node), foldedKey(service.id));
+  const ofNode = tables.checks.by("instance", caseInsensitiveKey(service.node), "");
+  const ofService = tables.checks.by("instance", caseInsensitiveKey(service.node), caseInsensitiveKey(service.id));
   return { node, service, checks: [...ofNode, ...ofService] };
 }
 

@@ -11,7 +11,7 @@ import type { CheckedInstance } from "../model/records.ts";
 import type { PreparedQueryRecord, RankedInstance, ServiceQuery } from "../model/connect-records.ts";
 import { distancesFrom, hasMeta } from "./select.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { idFault, idKey } from "../model/uuid.ts";
 import { topics } from "../tables/watch.ts";
@@ -83,10 +83,10 @@ function* ranked(
   const instances = yield* filtered(yield* all, matcherOf(criteria));
   const origin = near === "_ip" ? (tables.nodes.by("address", sourceIp)[0]?.node ?? "") : near;
   const distances = yield* distancesFrom(tables, origin, instances, ({ node }) => node.node, resultFilter);
-  const own = foldedKey(origin);
+  const own = caseInsensitiveKey(origin);
   const found: RankedInstance[] = [];
   yield* visitAll(instances, (instance) => {
-    const node = foldedKey(instance.node.node);
+    const node = caseInsensitiveKey(instance.node.node);
     found.push({ instance, rank: node === own ? -1 : Math.min(distances?.get(node) ?? 0, Number.MAX_VALUE) });
   });
   return found;

@@ -8,7 +8,7 @@ import { compileFilter } from "../filter/filter.ts";
 import type { FieldTable } from "../filter/filter-fields.ts";
 import type { Selection } from "../model/queries.ts";
 import type { NodeRecord } from "../model/records.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
 
@@ -34,14 +34,14 @@ export function* select<Row>(
   const nodeMeta = Object.entries(selection.nodeMeta ?? {});
   if (nodeMeta.length > 0) {
     selected = yield* filtered(selected, (row) => {
-      const node = tables.nodes.get(foldedKey(nodeOf(row)));
+      const node = tables.nodes.get(caseInsensitiveKey(nodeOf(row)));
       return node !== undefined && resultFilter?.node(node) !== false && hasMeta(node, nodeMeta);
     });
   }
   if (matches !== undefined) selected = yield* filtered(selected, matches);
   const away = yield* distancesFrom(tables, selection.near ?? "", selected, nodeOf, resultFilter);
   if (away === undefined) return selected;
-  const key = (row: Row): number => away.get(foldedKey(nodeOf(row))) as number;
+  const key = (row: Row): number => away.get(caseInsensitiveKey(nodeOf(row))) as number;
   return yield* sorted(selected, (left, right) => {
     const [near, far] = [key(left), key(right)];
     return near < far ? -1 : near > far ? 1 : 0;
@@ -73,12 +73,13 @@ export function* distancesFrom<Row>(
 ): Steps<ReadonlyMap<string, number> | undefined> {
   if (origin === "") return undefined;
   // An order by distance would reveal where a hidden node is.
-  if (resultFilter?.visibility.shows("node", tables.nodes.get(foldedKey(origin))?.node ?? origin) === false) return undefined;
-  const from = tables.coordinates.rows(foldedKey(origin));
+  if (resultFilter?.visibility.shows("node", tables.nodes.get(caseInsensitiveKey(origin))?.node ?? origin) === false)
+    return undefined;
+  const from = tables.coordinates.rows(caseInsensitiveKey(origin));
   if (from.length === 0) return undefined;
   const away = new Map<string, number>();
   for (const row of rows) {
-    const node = foldedKey(nodeOf(row));
+    const node = caseInsensitiveKey(nodeOf(row));
     if (away.has(node)) continue;
     yield;
     const place = tables.coordinates.rows(node).find((entry) => from.some((own) => own.segment === entry.segment));

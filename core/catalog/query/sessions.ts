@@ -2,7 +2,7 @@
 import { findSession } from "../apply/kv.ts";
 import { type Answers, atLeastOne, type Evaluation, type QueryOf, type Topic } from "../model/queries.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { idKey } from "../model/uuid.ts";
 import { topics } from "../tables/watch.ts";
@@ -37,7 +37,7 @@ export function nodeSessions(
   { node }: QueryOf<"nodeSessions">,
   resultFilter?: ResultFilter,
 ): Evaluation<Answers["nodeSessions"]> {
-  const answer = tables.sessions.by("node", foldedKey(node)).filter((row) => resultFilter?.session(row) !== false);
+  const answer = tables.sessions.by("node", caseInsensitiveKey(node)).filter((row) => resultFilter?.session(row) !== false);
   const index = atLeastOne(tables.maxIndex(topics.sessions));
   return { index, answer, wakes: [topics.nodeSessions(node)], stales: anySession };
 }
@@ -61,7 +61,7 @@ export function coordinate(
   { node }: QueryOf<"coordinate">,
   resultFilter?: ResultFilter,
 ): Evaluation<Answers["coordinate"]> {
-  const answer = tables.coordinates.rows(foldedKey(node)).filter((row) => resultFilter?.coordinate(row) !== false);
+  const answer = tables.coordinates.rows(caseInsensitiveKey(node)).filter((row) => resultFilter?.coordinate(row) !== false);
   const index = atLeastOne(tables.maxIndex(topics.coordinates));
   return { index, answer, wakes: [topics.coordinate(node)], stales: anyCoordinate };
 }

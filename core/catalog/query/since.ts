@@ -4,7 +4,7 @@ import { checksInState, nodeChecks } from "./catalog.ts";
 import { checkedInstances } from "./instances.ts";
 import type { Answers, QueryOf, Selecting } from "../model/queries.ts";
 import type { CheckedInstance, CheckRecord } from "../model/records.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
 
@@ -35,7 +35,8 @@ function* checksOf(instances: Steps<readonly CheckedInstance[]>, onNode: string)
   let seen = 0;
   for (const { node, checks } of yield* instances) {
     if (++seen % rowsBetweenPauses === 0) yield;
-    if (onNode === "" || foldedKey(onNode) === foldedKey(node.node)) for (const check of checks) found.add(check);
+    if (onNode === "" || caseInsensitiveKey(onNode) === caseInsensitiveKey(node.node))
+      for (const check of checks) found.add(check);
   }
   return [...found];
 }

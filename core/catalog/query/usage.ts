@@ -1,6 +1,6 @@
 /** How many nodes, services and instances there are, for operators. */
 import { type Answers, atLeastOne, type Evaluation, type Topic } from "../model/queries.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 
@@ -21,7 +21,7 @@ export function usage(tables: Tables): Evaluation<Answers["usage"]> {
   const services = tables.services.countKeys("name");
   let billable = 0;
   tables.services.scanBy("name", "", ({ service, kind, connectNative }) => {
-    if (kind === "" && foldedKey(service) !== "consul") billable++;
+    if (kind === "" && caseInsensitiveKey(service) !== "consul") billable++;
     const counted = connectNative ? "connect-native" : kind;
     if (Object.hasOwn(mesh, counted)) mesh[counted] = (mesh[counted] as number) + 1;
   });

@@ -13,7 +13,7 @@ import { configurationFault } from "../../connect/ca-settings.ts";
 import { requestRulesShape } from "../../connect/entry-schema.ts";
 import { goQuote } from "../../go/text.ts";
 import { isUint64, type LogIndex } from "../../types/ids.ts";
-import { sameData } from "../../types/same.ts";
+import { deepEqual } from "../../types/same.ts";
 import { conflictOf } from "../apply/acl.ts";
 import type { AclRow } from "../model/acl-records.ts";
 import type { CaRecord } from "../model/ca-records.ts";
@@ -22,7 +22,7 @@ import { conflictOfQuery } from "../apply/prepared-queries.ts";
 import { serviceQueryFrom } from "../model/prepared-query-fields.ts";
 import type { CheckRecord } from "../model/records.ts";
 import type { IntentionRecord, PreparedQuery } from "../model/connect-records.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { idKey } from "../model/uuid.ts";
 
@@ -148,7 +148,7 @@ const preparedQuery: Shape = {
   session: text,
   token: text,
   template: shaped({ type: text, regexp: text, removesEmptyTags: flag }),
-  service: (value) => sameData(serviceQueryFrom(value), value),
+  service: (value) => deepEqual(serviceQueryFrom(value), value),
   dnsTtl: text,
 };
 
@@ -158,7 +158,7 @@ const intention: Shape = {
   source: intentionEnd,
   destination: intentionEnd,
   action: oneOf("allow", "deny"),
-  permissions: (Permissions) => sameData(Permissions, []) || requestRules({ Permissions }),
+  permissions: (Permissions) => deepEqual(Permissions, []) || requestRules({ Permissions }),
   jwt: (JWT) => JWT === undefined || requestRules({ JWT }),
   position: (value) => value === undefined || whole(value),
   defaultAddress: text,
@@ -293,8 +293,8 @@ function referenceFault(table: string, row: unknown, tables: Tables): string | u
     case "checks":
     case "sessions": {
       const { node, serviceId = "" } = row as Pick<CheckRecord, "node"> & Partial<CheckRecord>;
-      if (tables.nodes.get(foldedKey(node)) === undefined) return "names a node that is not there";
-      return serviceId === "" || tables.services.get(foldedKey(node, serviceId)) !== undefined
+      if (tables.nodes.get(caseInsensitiveKey(node)) === undefined) return "names a node that is not there";
+      return serviceId === "" || tables.services.get(caseInsensitiveKey(node, serviceId)) !== undefined
         ? undefined
         : "names a service that is not there";
     }

@@ -27,7 +27,7 @@ import { isEnabledBy, longestFirst } from "../tables/kv-history.ts";
 import type { CheckRecord, KvRecord, ServiceRecord, SessionRecord } from "../model/records.ts";
 import { checksOf } from "../apply/sessions.ts";
 import { shared } from "./sharing.ts";
-import { foldedKey } from "../tables/table.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import { shareCheckFields, shareServiceFields } from "../model/shared-fields.ts";
 import { sizeOf } from "../model/size.ts";
 import { faultOf } from "./rows.ts";
@@ -419,10 +419,10 @@ export class SnapshotReader {
   #shared<Row>(table: (typeof plainTables)[number], row: Row): Row {
     if (table === "services") {
       const service = row as ServiceRecord;
-      shareServiceFields(service, this.#tables.nodes.get(foldedKey(service.node)));
+      shareServiceFields(service, this.#tables.nodes.get(caseInsensitiveKey(service.node)));
     } else if (table === "checks") {
       const check = row as CheckRecord;
-      shareCheckFields(check, this.#tables.services.get(foldedKey(check.node, check.serviceId)));
+      shareCheckFields(check, this.#tables.services.get(caseInsensitiveKey(check.node, check.serviceId)));
     }
     return shared(row, this.#replaced?.[table].held(row as never));
   }

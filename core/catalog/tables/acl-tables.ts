@@ -1,7 +1,7 @@
 /** The tables of ACLs. */
 import type { AclRecords, AclTable } from "../model/acl-records.ts";
 import type { Journal } from "./journal.ts";
-import { foldedKey, Table } from "./table.ts";
+import { caseInsensitiveKey, Table } from "./table.ts";
 
 /** In the order of a snapshot: a record comes after those that it names. */
 export const aclTableNames: readonly AclTable[] = ["policies", "roles", "authMethods", "bindingRules", "tokens"];
@@ -19,12 +19,12 @@ export type AclTables = { readonly [Name in AclTable]: Table<AclRecords[Name], I
 const timeDigits = 16;
 
 export function createAclTables(journal: Journal): AclTables {
-  const id = (row: { readonly id: string }) => foldedKey(row.id);
-  const name = (row: { readonly name: string }) => foldedKey(row.name);
-  const authMethod = (row: { readonly authMethod: string }) => foldedKey(row.authMethod) || undefined;
+  const id = (row: { readonly id: string }) => caseInsensitiveKey(row.id);
+  const name = (row: { readonly name: string }) => caseInsensitiveKey(row.name);
+  const authMethod = (row: { readonly authMethod: string }) => caseInsensitiveKey(row.authMethod) || undefined;
   return {
     tokens: new Table<AclRecords["tokens"], Indexes["tokens"]>(journal, id, {
-      secretHash: (token) => foldedKey(token.secretHash),
+      secretHash: (token) => caseInsensitiveKey(token.secretHash),
       authMethod,
       expiry: ({ isLocal, expires }) =>
         expires === undefined ? undefined : expiryPrefix(isLocal) + String(Math.ceil(expires)).padStart(timeDigits, "0"),

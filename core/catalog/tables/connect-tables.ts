@@ -4,21 +4,23 @@ import { statedLinks } from "../../connect/gateways.ts";
 import { type Ends, idOf, needsHttp, providersOf } from "../../connect/intentions.ts";
 import type { Journal } from "./journal.ts";
 import { type ConfigEntryRecord, type IntentionRecord, isNamed, type PreparedQueryRecord } from "../model/connect-records.ts";
-import { foldedKey, Table } from "./table.ts";
+import { caseInsensitiveKey, Table } from "./table.ts";
 import { idKey } from "../model/uuid.ts";
 
 export function preparedQueryTable(journal: Journal): Table<PreparedQueryRecord, "name" | "session"> {
   return new Table(journal, ({ id }) => idKey(id), {
-    name: (query) => (isNamed(query) ? foldedKey(query.name) : undefined),
+    name: (query) => (isNamed(query) ? caseInsensitiveKey(query.name) : undefined),
     session: ({ session }) => (session === "" ? undefined : idKey(session)),
   });
 }
 
 /** The index "named" finds entries by a service that they lead to, and then by their kind. */
 export function configEntryTable(journal: Journal): Table<ConfigEntryRecord, "named"> {
-  return new Table(journal, ({ entry }) => foldedKey(entry.Kind, entry.Name), {
+  return new Table(journal, ({ entry }) => caseInsensitiveKey(entry.Kind, entry.Name), {
     named: ({ entry }) =>
-      [...servicesNamedBy(entry), ...statedLinks(entry).map(({ Service }) => Service.Name)].map((name) => foldedKey(name)),
+      [...servicesNamedBy(entry), ...statedLinks(entry).map(({ Service }) => Service.Name)].map((name) =>
+        caseInsensitiveKey(name),
+      ),
   });
 }
 
@@ -27,9 +29,9 @@ type IntentionIndex = "id" | "source" | "provider" | "needsHttp";
 export function intentionTable(journal: Journal): Table<IntentionRecord, IntentionIndex> {
   return new Table<IntentionRecord, IntentionIndex>(journal, intentionKey, {
     id: (row) => idKey(idOf(row)),
-    source: ({ source }) => foldedKey(source.namespace, source.name),
+    source: ({ source }) => caseInsensitiveKey(source.namespace, source.name),
     provider: (row) => providersOf(row).map((name) => JSON.stringify(name)),
-    needsHttp: (row) => (needsHttp(row) ? foldedKey(row.destination.name) : undefined),
+    needsHttp: (row) => (needsHttp(row) ? caseInsensitiveKey(row.destination.name) : undefined),
   });
 }
 
@@ -37,5 +39,5 @@ export function intentionTable(journal: Journal): Table<IntentionRecord, Intenti
 export function intentionKey({ source, destination }: Ends): string {
   const names = [destination.namespace, destination.name, source.namespace, source.name] as const;
   const { Peer, SamenessGroup, Partition } = source.remote ?? {};
-  return `${foldedKey(...names)}\0${JSON.stringify([destination.namespace, source.namespace, source.name, Peer, SamenessGroup, Partition])}`;
+  return `${caseInsensitiveKey(...names)}\0${JSON.stringify([destination.namespace, source.namespace, source.name, Peer, SamenessGroup, Partition])}`;
 }

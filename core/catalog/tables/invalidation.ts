@@ -8,14 +8,14 @@
  */
 import type { LogIndex } from "../../types/ids.ts";
 import type { CheckRecord, ServiceRecord } from "../model/records.ts";
-import { foldedKey } from "./table.ts";
+import { caseInsensitiveKey } from "./table.ts";
 import { connectName, type Tables } from "./tables.ts";
 import { topics } from "./watch.ts";
 
 export function markNode(tables: Tables, name: string, index: LogIndex): void {
   tables.bump(topics.nodes, index);
   tables.touch(topics.node(name));
-  for (const service of tables.services.rows(foldedKey(name))) {
+  for (const service of tables.services.rows(caseInsensitiveKey(name))) {
     tables.bump(topics.service(service.service), index);
     markInstance(tables, service, index);
   }
@@ -39,7 +39,7 @@ function markInstance(tables: Tables, service: ServiceRecord, index: LogIndex): 
   tables.touch(topics.instances(service.service));
   const name = connectName(service);
   if (name === undefined) return;
-  if (tables.services.hasBy("connect", foldedKey(name))) tables.bump(topics.connect(name), index);
+  if (tables.services.hasBy("connect", caseInsensitiveKey(name))) tables.bump(topics.connect(name), index);
   else {
     // As with services, the last instance to go passes its index on to `extinctions`, which reads
     // of missing names report.
@@ -55,12 +55,12 @@ export function markCheck(tables: Tables, check: CheckRecord, index: LogIndex): 
   if (check.serviceName !== "") tables.touch(topics.serviceChecks(check.serviceName));
   if (check.serviceId !== "") {
     // If another service has taken over the ID meanwhile, this check counts for that one, too.
-    const current = tables.services.get(foldedKey(check.node, check.serviceId));
+    const current = tables.services.get(caseInsensitiveKey(check.node, check.serviceId));
     if (current !== undefined) tables.bump(topics.service(current.service), index);
-    if (check.serviceName !== "" && tables.services.hasBy("name", foldedKey(check.serviceName))) {
+    if (check.serviceName !== "" && tables.services.hasBy("name", caseInsensitiveKey(check.serviceName))) {
       tables.bump(topics.service(check.serviceName), index);
     }
     return;
   }
-  for (const service of tables.services.rows(foldedKey(check.node))) tables.bump(topics.service(service.service), index);
+  for (const service of tables.services.rows(caseInsensitiveKey(check.node))) tables.bump(topics.service(service.service), index);
 }

@@ -1,6 +1,6 @@
 /** The common parts of tables that have one topic for all their rows. */
 import type { LogIndex } from "../../types/ids.ts";
-import { sameData } from "../../types/same.ts";
+import { deepEqual } from "../../types/same.ts";
 import { finish } from "../../types/steps.ts";
 import { atLeastOne, type Evaluation, type Selecting, type Topic } from "../model/queries.ts";
 import type { Indexed } from "../model/records.ts";
@@ -13,7 +13,7 @@ export function successorOf<Fields extends object>(
   index: LogIndex,
 ): (Fields & Indexed) | undefined {
   const after = { ...fields, createIndex: before?.createIndex ?? index, modifyIndex: index };
-  return before !== undefined && sameData({ ...before, modifyIndex: index }, after) ? undefined : after;
+  return before !== undefined && deepEqual({ ...before, modifyIndex: index }, after) ? undefined : after;
 }
 
 /** An answer that only `topic` changes. */

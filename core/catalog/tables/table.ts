@@ -7,7 +7,7 @@
  */
 import { OrderedMap } from "../../structures/ordered-map.ts";
 import type { Journal } from "./journal.ts";
-import { foldedName } from "../../types/names.ts";
+import { foldCase } from "../../types/names.ts";
 
 /**
  * Returns the index part of a row's key. A row for which it returns undefined is not in that index.
@@ -159,12 +159,12 @@ function escaped(part: string): string {
 }
 
 /** Makes a key of folded names. Use it to store a row and to look one up. */
-export function foldedKey(first: string, second?: string, ...more: readonly string[]): string {
+export function caseInsensitiveKey(first: string, second?: string, ...more: readonly string[]): string {
   if (second === undefined) return folded(first);
   const key = `${folded(first)}\0${folded(second)}`;
   return more.length === 0 ? key : [key, ...more.map(folded)].join("\0");
 }
 
 function folded(part: string): string {
-  return foldedName(escaped(part));
+  return foldCase(escaped(part));
 }

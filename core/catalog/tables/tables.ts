@@ -22,7 +22,7 @@ import { configEntryTable, intentionTable, preparedQueryTable } from "./connect-
 import { ServiceNames } from "./service-names.ts";
 import { RecentInstances } from "./recent-instances.ts";
 import { SharedRows } from "./shared-rows.ts";
-import { foldedKey, Table } from "./table.ts";
+import { caseInsensitiveKey, Table } from "./table.ts";
 import { idKey } from "../model/uuid.ts";
 import { type DeletedKeys, topics, type Watches } from "./watch.ts";
 
@@ -34,19 +34,19 @@ interface SessionCheck {
 
 export class Tables {
   readonly journal: Journal = new Journal();
-  readonly nodes: Table<NodeRecord, "id" | "address"> = new Table(this.journal, (node) => foldedKey(node.node), {
+  readonly nodes: Table<NodeRecord, "id" | "address"> = new Table(this.journal, (node) => caseInsensitiveKey(node.node), {
     id: (node) => (node.id === "" ? undefined : idKey(node.id)),
     address: (node) => node.address,
   });
   readonly serviceNames: ServiceNames = new ServiceNames();
   readonly services: Table<ServiceRecord, "name" | "connect" | "address"> = new Table(
     this.journal,
-    (service) => foldedKey(service.node, service.id),
+    (service) => caseInsensitiveKey(service.node, service.id),
     {
-      name: (service) => foldedKey(service.service),
+      name: (service) => caseInsensitiveKey(service.service),
       connect: (service) => {
         const name = connectName(service);
-        return name === undefined ? undefined : foldedKey(name);
+        return name === undefined ? undefined : caseInsensitiveKey(name);
       },
       address: (service) => (service.address === "" ? undefined : service.address),
     },
@@ -54,23 +54,27 @@ export class Tables {
   );
   readonly checks: Table<CheckRecord, "service" | "status" | "instance"> = new Table(
     this.journal,
-    (check) => foldedKey(check.node, check.checkId),
+    (check) => caseInsensitiveKey(check.node, check.checkId),
     {
-      service: (check) => (check.serviceName === "" ? undefined : foldedKey(check.serviceName)),
+      service: (check) => (check.serviceName === "" ? undefined : caseInsensitiveKey(check.serviceName)),
       status: (check) => check.status,
-      instance: (check) => foldedKey(check.node, check.serviceId),
+      instance: (check) => caseInsensitiveKey(check.node, check.serviceId),
     },
   );
   readonly sessions: Table<SessionRecord, "node"> = new Table(this.journal, (session) => idKey(session.id), {
-    node: (session) => foldedKey(session.node),
+    node: (session) => caseInsensitiveKey(session.node),
   });
   /** The sessions that each check can end: one row per session and check. */
   readonly sessionChecks: Table<SessionCheck> = new Table(
     this.journal,
-    (row) => foldedKey(row.node, row.checkId, row.session),
+    (row) => caseInsensitiveKey(row.node, row.checkId, row.session),
     {},
   );
-  readonly coordinates: Table<CoordinateEntry> = new Table(this.journal, (entry) => foldedKey(entry.node, entry.segment), {});
+  readonly coordinates: Table<CoordinateEntry> = new Table(
+    this.journal,
+    (entry) => caseInsensitiveKey(entry.node, entry.segment),
+    {},
+  );
   /** At most one row. */
   readonly autopilot: Table<AutopilotRecord> = new Table(this.journal, () => "", {});
   /** At most one row. */

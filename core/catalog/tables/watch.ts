@@ -14,7 +14,7 @@
  */
 import type { AclTable } from "../model/acl-records.ts";
 import type { Topic } from "../model/queries.ts";
-import { foldedName } from "../../types/names.ts";
+import { foldCase } from "../../types/names.ts";
 
 export type Unwatch = () => void;
 /** `abandoned`: a snapshot has replaced the whole state, so indexes may have gone back. */
@@ -36,10 +36,10 @@ export const topics = {
   preparedQueries: "prepared-queries",
   configEntries: "config-entries",
   /** The config entries of all kinds that have this name. It has no index. */
-  entriesOf: (name: string): Topic => `entries:${foldedName(name)}`,
+  entriesOf: (name: string): Topic => `entries:${foldCase(name)}`,
   intentions: "intentions",
   /** Has no index. */
-  intentionsTo: (name: string): Topic => `intentions:${foldedName(name)}`,
+  intentionsTo: (name: string): Topic => `intentions:${foldCase(name)}`,
   acl: (table: AclTable): Topic => `acl:${table}`,
   /** Its index is the reset index of the ACLs' bootstrap. */
   aclBootstrap: "acl-bootstrap",
@@ -58,28 +58,28 @@ export const topics = {
   changes: (kind: string): Topic => `changes:${kind}`,
   milestone: (kind: string): Topic => `milestone:${kind}`,
   /** It has a new change that the filter of this node or service may match. */
-  changesOfNode: (name: string): Topic => `changes:node:${foldedName(name)}`,
-  changesOfService: (name: string): Topic => `changes:service:${foldedName(name)}`,
-  node: (name: string): Topic => `node:${foldedName(name)}`,
-  nodeServices: (name: string): Topic => `node-services:${foldedName(name)}`,
-  nodeChecks: (name: string): Topic => `node-checks:${foldedName(name)}`,
-  nodeSessions: (name: string): Topic => `node-sessions:${foldedName(name)}`,
+  changesOfNode: (name: string): Topic => `changes:node:${foldCase(name)}`,
+  changesOfService: (name: string): Topic => `changes:service:${foldCase(name)}`,
+  node: (name: string): Topic => `node:${foldCase(name)}`,
+  nodeServices: (name: string): Topic => `node-services:${foldCase(name)}`,
+  nodeChecks: (name: string): Topic => `node-checks:${foldCase(name)}`,
+  nodeSessions: (name: string): Topic => `node-sessions:${foldCase(name)}`,
   /**
    * Everything about the instances of a service: the service itself, its nodes, and all checks that
    * apply to it.
    */
-  service: (name: string): Topic => `service:${foldedName(name)}`,
+  service: (name: string): Topic => `service:${foldCase(name)}`,
   /** The instances themselves and their nodes, without checks. */
-  instances: (name: string): Topic => `instances:${foldedName(name)}`,
+  instances: (name: string): Topic => `instances:${foldCase(name)}`,
   /** Proxies and native instances that represent a service. */
-  connect: (name: string): Topic => `connect:${foldedName(name)}`,
+  connect: (name: string): Topic => `connect:${foldCase(name)}`,
   /** The config entries of all gateways, and of those that name this service. */
   gateways: "gateways",
-  gatewaysOf: (name: string): Topic => `gateways:${foldedName(name)}`,
-  serviceChecks: (name: string): Topic => `service-checks:${foldedName(name)}`,
+  gatewaysOf: (name: string): Topic => `gateways:${foldCase(name)}`,
+  serviceChecks: (name: string): Topic => `service-checks:${foldCase(name)}`,
   checksInState: (status: string): Topic => `check-state:${status}`,
   session: (key: string): Topic => `session:${key}`,
-  coordinate: (node: string): Topic => `coordinate:${foldedName(node)}`,
+  coordinate: (node: string): Topic => `coordinate:${foldCase(node)}`,
   kvKey: (key: string): Topic => `${keyMark}${key}`,
   kvPrefix: (prefix: string): Topic => `${prefixMark}${prefix}`,
 } as const;

@@ -1,6 +1,6 @@
 /** Chooses the instances to which a connection may go. */
 import type { Address } from "../../ports/net.ts";
-import { between, type Random } from "../../ports/random.ts";
+import { randomBetween, type Random } from "../../ports/random.ts";
 import type { AgentLink } from "./link.ts";
 
 /** A dead instance counts as healthy until its next check, so a connection tries several. */
@@ -45,7 +45,7 @@ export async function targetsOf(ask: AgentLink["ask"], random: Random, destinati
   if (kind === "prepared_query") return firstOf((await get(`/v1/query/${name}/execute`, { connect: "true" })) as Found);
   const rows = (await get(`/v1/health/connect/${name}`, { passing: "1", cached: "" })) as readonly Row[];
   // Efraimidis and Spirakis, "Weighted random sampling with a reservoir".
-  const lots = rows.map((row) => ({ row, lot: between(random, 0, 1) ** (1 / (row.Service.Weights?.Passing || 1)) }));
+  const lots = rows.map((row) => ({ row, lot: randomBetween(random, 0, 1) ** (1 / (row.Service.Weights?.Passing || 1)) }));
   return firstOf({ Service: name, Datacenter: datacenter, Nodes: lots.sort((a, b) => b.lot - a.lot).map(({ row }) => row) });
 }
 

@@ -1,6 +1,6 @@
 /** Makes the token of a login. */
 import { type AclFields, newToken, unknownToken } from "../../../core/agent/extension.ts";
-import { AgentError, rejected, sameData } from "../../../core/plugin/mod.ts";
+import { AgentError, rejected, deepEqual } from "../../../core/plugin/mod.ts";
 import { jsonStringMap } from "../../http/extension.ts";
 import { find, findByName } from "../records.ts";
 import type { AclRequestOf } from "../requests.ts";
@@ -27,7 +27,7 @@ export async function loginToken(
   if (noted.length > metaLengthMax) throw rejected(`Cannot log in: Meta may have at most ${metaLengthMax} characters`);
   const bound = await (await options.logins()).bind(method, rules, bearer, options.config.datacenter, source);
   // Verifying may take seconds, in which an operator may have withdrawn the trust.
-  if (!sameData({ method, rules }, terms())) throw rejected("Cannot log in: the auth method has just changed. Try again");
+  if (!deepEqual({ method, rules }, terms())) throw rejected("Cannot log in: the auth method has just changed. Try again");
 
   const isLocal = method.tokenLocality !== "global";
   const existing = (table: "policies" | "roles") =>

@@ -9,7 +9,7 @@ import {
   jsonInOrder,
   jsonReply,
   metaHeaders,
-  writeOptions,
+  parseWriteOptions,
 } from "../../http/extension.ts";
 import type { AclAdminApi, AclRequest } from "../requests.ts";
 
@@ -19,7 +19,7 @@ export interface RouteContext extends ApiContext {
 }
 
 export function perform<Request extends AclRequest>({ agent, admin }: RouteContext, request: HttpRequest, asked: Request) {
-  return admin.perform(asked, writeOptions(request, agent));
+  return admin.perform(asked, parseWriteOptions(request, agent));
 }
 
 export function reply({ agent }: ApiContext, request: HttpRequest, body: Json, headers: readonly string[] = []): HttpReply {

@@ -2,7 +2,7 @@
  * Questions about a token's permissions: Consul's authorize, and our own explain and suggest.
  */
 import { resources } from "../../../core/agent/extension.ts";
-import { failedWith, messageOf, readJson } from "../../../core/plugin/mod.ts";
+import { hasErrorCode, messageOf, readJson } from "../../../core/plugin/mod.ts";
 import {
   callerOf,
   decodeAs,
@@ -81,7 +81,7 @@ async function authorize(context: RouteContext, request: HttpRequest): Promise<o
 function ask<Question extends AclQuestion>(context: RouteContext, request: HttpRequest, question: Question) {
   return perform(context, request, question).catch((error: unknown) => {
     if (messageOf(error).endsWith(noSuchAccessor)) throw new HttpError(404, noSuchAccessor);
-    if (failedWith(error, "unknown-method")) throw new HttpError(501, `Only servers that run Proconsul can ${question.kind}`);
+    if (hasErrorCode(error, "unknown-method")) throw new HttpError(501, `Only servers that run Proconsul can ${question.kind}`);
     throw error;
   });
 }

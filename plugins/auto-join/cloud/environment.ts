@@ -1,5 +1,5 @@
 /** The places of this machine where clouds keep credentials. */
-import type { Command } from "../../../core/ports/mod.ts";
+import type { ProcessCommand } from "../../../core/ports/mod.ts";
 import { emptyBytes, text } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
@@ -59,7 +59,7 @@ export function parseSecretJson(json: string, source: string): Json {
 export async function askProgram(
   { runtime, signal }: Caller,
   name: string,
-  command: Pick<Command, "argv" | "env">,
+  command: Pick<ProcessCommand, "argv" | "env">,
 ): Promise<Json> {
   const result = await need(runtime, "processes").run(
     { ...command, timeout: commandTimeMax, outputBytesMax, errorBytesMax },

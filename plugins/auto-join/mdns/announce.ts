@@ -1,6 +1,6 @@
 /** Answers the questions of other agents, and of tools such as `dig` and `avahi-browse`. */
 import dnsPacket, { type Answer, type RecordType } from "dns-packet";
-import { recordTypes } from "../../../core/dns/packets.ts";
+import { dnsRecordTypes } from "../../../core/dns/packets.ts";
 import type { NetworkAddress } from "../../../core/ports/host.ts";
 import type { Address, Runtime } from "../../../core/ports/mod.ts";
 import { RateLimit } from "../../../core/time/rate-limit.ts";
@@ -47,7 +47,7 @@ export async function announce(
   for (const link of links) link.send(response({ answers: records }));
 }
 
-const typeNames = new Map<number, string>(Object.entries(recordTypes).map(([name, type]) => [type, name]));
+const typeNames = new Map<number, string>(Object.entries(dnsRecordTypes).map(([name, type]) => [type, name]));
 
 function isAnswer(record: Answer, name: string, type: string | undefined): boolean {
   return record.name === name && (type === "ANY" || type === record.type);

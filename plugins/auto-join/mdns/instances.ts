@@ -1,6 +1,6 @@
 /** The instances of one service, put together from records that may come in several packets. */
-import { recordTypes } from "../../../core/dns/packets.ts";
-import type { ReadRecord } from "../../../core/dns/read-message.ts";
+import { dnsRecordTypes } from "../../../core/dns/packets.ts";
+import type { DecodedDnsRecord } from "../../../core/dns/read-message.ts";
 import { type Address, formatAddress } from "../../../core/ports/mod.ts";
 import type { StringMap } from "../../../core/types/json.ts";
 import { isLoopback, isWithin, networksOf } from "./mdns.ts";
@@ -40,7 +40,7 @@ export class DiscoveredInstances {
   }
 
   /** Takes the records of one packet, in any order. */
-  add(records: readonly ReadRecord[], from: Address): void {
+  add(records: readonly DecodedDnsRecord[], from: Address): void {
     const hosts = new Map<string, Instance["hosts"]>();
     // Another machine must not send this agent to ports on its own loopback.
     const isLocal = isLoopback(from.host);
@@ -64,12 +64,15 @@ export class DiscoveredInstances {
   missing(): readonly Question[] {
     return [...this.#instances].flatMap(([name, { srv, isForeign, hosts }]): Question[] => {
       if (isForeign === true || (hosts[4] ?? hosts[6]) !== undefined) return [];
-      if (srv === undefined) return [recordTypes.TXT, recordTypes.SRV].map((type) => ({ name, type }));
-      return this.#sought.families.map((family) => ({ name: srv.target, type: family === 4 ? recordTypes.A : recordTypes.AAAA }));
+      if (srv === undefined) return [dnsRecordTypes.TXT, dnsRecordTypes.SRV].map((type) => ({ name, type }));
+      return this.#sought.families.map((family) => ({
+        name: srv.target,
+        type: family === 4 ? dnsRecordTypes.A : dnsRecordTypes.AAAA,
+      }));
     });
   }
 
-  #describe(record: ReadRecord): void {
+  #describe(record: DecodedDnsRecord): void {
     const { service, tags } = this.#sought;
     const name = record.kind === "ptr" ? record.target : record.name;
     if (!name.endsWith(`.${service}`)) return;

@@ -10,7 +10,7 @@
  *
  * The joining agent asks and joins. So an agent that has its cluster only answers.
  */
-import { type DnsMessage, readMessage } from "../../../core/dns/read-message.ts";
+import { type DnsMessage, decodeDnsMessage } from "../../../core/dns/read-message.ts";
 import { type Network, networkContains, parseNetwork, parseSocketIp } from "../../../core/go/ip.ts";
 import type { Host, NetworkAddress } from "../../../core/ports/host.ts";
 import type { Address, Runtime } from "../../../core/ports/mod.ts";
@@ -82,7 +82,7 @@ async function openLink(runtime: Runtime, via: NetworkAddress, networks: readonl
     if (link === undefined || payload.length > packetBytesMax || zone !== via.name || !isWithin(from.host, networks)) return;
     for (let counted = 0; counted <= payload.length; counted += usualPacketBytes)
       if (!reads.take(receivedAt, packetsPerSecondMax, packetsPerSecondMax)) return;
-    receive(readMessage(payload), from, link);
+    receive(decodeDnsMessage(payload), from, link);
   });
   if (socket === undefined) throw new AgentError("not-supported", { message: `the runtime ${runtime.name} has none` });
   link = { send: (payload, to = group) => socket.send(to, payload), close: () => socket.close() };

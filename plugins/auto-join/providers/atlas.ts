@@ -4,9 +4,9 @@
  * An agent asks after it has registered. So of two that start together, one sees the other.
  */
 import type { AgentApi } from "../../../core/api/agent.ts";
-import { endpointUrl, infrastructureForm } from "../../../core/config/atlas-names.ts";
+import { parseRendezvousUrl, infrastructureNamePattern } from "../../../core/config/atlas-names.ts";
 import { pause } from "../../../core/ports/clock.ts";
-import { between, formatAddress } from "../../../core/ports/mod.ts";
+import { randomBetween, formatAddress } from "../../../core/ports/mod.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
@@ -63,7 +63,7 @@ An agent also registers itself. -atlas-join is short for this entry.`,
           logger.log("warn", "Cannot register at the rendezvous server, will retry", { error: messageOf(error) });
       }
       // Agents that were started together drift apart.
-      await pause(runtime.clock, between(runtime.random, 0.8 * delay, delay), cancel);
+      await pause(runtime.clock, randomBetween(runtime.random, 0.8 * delay, delay), cancel);
     }
   },
 };
@@ -89,8 +89,8 @@ async function call(
   const env = runtime.host?.env ?? {};
   const { infrastructure = "", ca_file: caFile } = options;
   const token = (options["token"] ?? env["ATLAS_TOKEN"] ?? "").trim();
-  const endpoint = endpointUrl(options["endpoint"] ?? env["ATLAS_ENDPOINT"] ?? "");
-  if (!infrastructureForm.test(infrastructure)) throw failure("infrastructure must be a name such as me/infrastructure");
+  const endpoint = parseRendezvousUrl(options["endpoint"] ?? env["ATLAS_ENDPOINT"] ?? "");
+  if (!infrastructureNamePattern.test(infrastructure)) throw failure("infrastructure must be a name such as me/infrastructure");
   if (endpoint === undefined) throw failure('endpoint or ATLAS_ENDPOINT must be the URL of a running "consul rendezvous"');
   if (!/^[!-~]+$/.test(token)) throw failure('token or ATLAS_TOKEN must be the output of "consul rendezvous token create"');
   const trust = caFile === undefined ? {} : { tls: { caPem: [await readCredential(runtime, caFile)] } };

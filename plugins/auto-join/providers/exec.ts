@@ -1,5 +1,5 @@
 /** `provider=exec`: a command of the user's own prints the addresses. */
-import type { CommandResult } from "../../../core/ports/mod.ts";
+import type { ProcessResult } from "../../../core/ports/mod.ts";
 import { emptyBytes, text } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
@@ -36,7 +36,7 @@ and CONSUL_JOIN_NODE.`,
   },
 };
 
-function failureOf(result: CommandResult): string {
+function failureOf(result: ProcessResult): string {
   if (result.kind === "failed") return `could not run: ${result.error.message}`;
   if (result.kind === "timeout") return `was killed, because it ran for ${runTimeMax / 1000} s`;
   if (result.kind === "signalled") return `was ended by ${result.signal}`;

@@ -1,6 +1,6 @@
 /** `provider=mdns`: agents on one LAN, or on one machine, find each other by multicast. */
-import { bare } from "../../../core/dns/machine-files.ts";
-import { encodeQuery, recordTypes } from "../../../core/dns/packets.ts";
+import { canonicalDnsName } from "../../../core/dns/machine-files.ts";
+import { encodeDnsQuery, dnsRecordTypes } from "../../../core/dns/packets.ts";
 import { parseDuration } from "../../../core/go/duration.ts";
 import { parseBool } from "../../../core/go/numbers.ts";
 import { type Address, formatAddress, type Runtime } from "../../../core/ports/mod.ts";
@@ -68,8 +68,8 @@ function tagsOf({ agent, pool }: DiscoveryContext): StringMap {
 }
 
 function serviceOf({ service = "", domain = "" }: DiscoveryOptions): string {
-  const name = `${bare(service)}.${bare(domain)}`;
-  if (encodeQuery(name, recordTypes.PTR) === undefined) throw invalid("service and domain must form a DNS name");
+  const name = `${canonicalDnsName(service)}.${canonicalDnsName(domain)}`;
+  if (encodeDnsQuery(name, dnsRecordTypes.PTR) === undefined) throw invalid("service and domain must form a DNS name");
   return name;
 }
 
@@ -110,13 +110,13 @@ async function browse(
     if (isResponse && from.port === mdnsPort) heard.add([...answers, ...extras], from);
   });
   const ask = ({ name, type }: Question): void => {
-    const query = encodeQuery(name, type)?.fill(0, 2, 4); // without the flag for recursion
+    const query = encodeDnsQuery(name, type)?.fill(0, 2, 4); // without the flag for recursion
     if (query !== undefined) for (const link of links) link.send(query.slice());
   };
   let found: readonly string[] = [];
   for (let waited = 0, repeatAt = 0; waited < sought.timeout && !cancel.aborted; waited += roundTime) {
     if (waited >= repeatAt) {
-      ask({ name: sought.service, type: recordTypes.PTR });
+      ask({ name: sought.service, type: dnsRecordTypes.PTR });
       repeatAt = 2 * repeatAt + repeatMin;
     }
     for (const question of heard.missing().slice(0, followUpsMax)) ask(question);

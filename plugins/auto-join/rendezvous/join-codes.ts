@@ -2,7 +2,7 @@
  * The rendezvous server as the issuer of join codes. The admin's command makes the code,
  * so the rendezvous server sees neither its secret nor the gossip key. Each use gets its own token.
  */
-import { infrastructureForm } from "../../../core/config/atlas-names.ts";
+import { infrastructureNamePattern } from "../../../core/config/atlas-names.ts";
 import { openRequest, type ProvenRequest, type RedeemAnswer, redeemPath } from "../../../core/acl/join-code-exchange.ts";
 import {
   joinCodeIdForm,
@@ -127,7 +127,7 @@ function rowOf(body: JsonObject, now: EpochMillis): Row {
     expires: now + ttl,
     usesMax,
     uses: [],
-    infrastructure: textField(body, "infrastructure", infrastructureForm, 'a name such as "me/infrastructure"'),
+    infrastructure: textField(body, "infrastructure", infrastructureNamePattern, 'a name such as "me/infrastructure"'),
     deposit: textField(body, "deposit", /^[\da-f]{1,1024}$/, "at most 1024 hex digits"),
   };
 }

@@ -1,5 +1,5 @@
 /** A token is `ID.SECRET`, and opens one infrastructure. Logs and lists show the ID. */
-import { infrastructureForm } from "../../../core/config/atlas-names.ts";
+import { infrastructureNamePattern } from "../../../core/config/atlas-names.ts";
 import type { EpochMillis } from "../../../core/types/ids.ts";
 import type { App, Parts } from "./parts.ts";
 import { bodyOf, refusal, textField } from "./request.ts";
@@ -66,7 +66,7 @@ export function tokenRoutes(app: App, { audit, serially }: Parts, tokens: Tokens
   app.get("/v1/admin/tokens", (context) => context.json({ tokens: tokens.list() }));
   app.post("/v1/admin/tokens", async (context) => {
     const body = await bodyOf(context);
-    const infrastructure = textField(body, "infrastructure", infrastructureForm, 'a name such as "me/infrastructure"');
+    const infrastructure = textField(body, "infrastructure", infrastructureNamePattern, 'a name such as "me/infrastructure"');
     const description = textField(body, "description", /^\P{C}{0,200}$/u, "one line of at most 200 characters");
     const created = await serially(() => tokens.create({ infrastructure, description }));
     audit("token created", { infrastructure, token_id: created.id, from: context.env.from });

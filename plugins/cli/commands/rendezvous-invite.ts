@@ -1,6 +1,6 @@
 /** `consul rendezvous invite`: makes, lists and revokes the join codes of a rendezvous server. */
 import { detectAddress } from "../../../core/config/addresses/addresses.ts";
-import { endpointUrl } from "../../../core/config/atlas-names.ts";
+import { parseRendezvousUrl } from "../../../core/config/atlas-names.ts";
 import { urlCharactersMax } from "../../../core/acl/join-code.ts";
 import { createCode, sealDeposit } from "../../../core/acl/join-code-exchange.ts";
 import type { JoinCodeTerms, ListedJoinCode } from "../../../core/catalog/model/join-code-records.ts";
@@ -53,7 +53,7 @@ async function create(call: Call<typeof flags>, terms: JoinCodeTerms): ReturnTyp
   const key = fromBase64(gossipKey);
   if (call.given.has("encrypt") && !("bytes" in key && aesKeyBytes.includes(key.bytes.length)))
     throw new CommandError('-encrypt must be a gossip key, as "consul keygen" makes it.');
-  const url = endpointUrl(call.flags.url || call.flags.endpoint || (await urlOfHost(call)));
+  const url = parseRendezvousUrl(call.flags.url || call.flags.endpoint || (await urlOfHost(call)));
   if (url === undefined || url.length > urlCharactersMax)
     throw new CommandError(`-url must be a URL such as https://meet.example.com, of at most ${urlCharactersMax} characters.`);
   const web = call.context.crypto.web();

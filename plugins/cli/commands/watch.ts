@@ -8,7 +8,7 @@ import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { indentJson, jsonInOrder } from "../../../core/go/json-write.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { formatDuration } from "../../../core/go/duration.ts";
-import type { CommandResult } from "../../../core/ports/process-runner.ts";
+import type { ProcessResult } from "../../../core/ports/process-runner.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { messageOf, unreachable } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
@@ -189,7 +189,7 @@ async function runChild(
   if (problem !== undefined) throw new CommandError(problem);
 }
 
-function problemOf(result: CommandResult): string | undefined {
+function problemOf(result: ProcessResult): string | undefined {
   switch (result.kind) {
     case "exited":
       return result.code === 0 ? undefined : `Error executing handler: exit status ${result.code}`;

@@ -1,7 +1,7 @@
 /** Asks the agent's own DNS port, because only that shows what its token for DNS may read. */
 import { exchangeOverTcp } from "../../../core/dns/exchange.ts";
-import { encodeQuery, headerBytes, recordTypes, word } from "../../../core/dns/packets.ts";
-import { readMessage } from "../../../core/dns/read-message.ts";
+import { encodeDnsQuery, headerBytes, dnsRecordTypes, word } from "../../../core/dns/packets.ts";
+import { decodeDnsMessage } from "../../../core/dns/read-message.ts";
 import { formatIp, isLoopback, parseUnmappedIp, splitHostPort } from "../../../core/go/ip.ts";
 import { type Address, parseAddress } from "../../../core/ports/net.ts";
 import type { Bytes } from "../../../core/types/bytes.ts";
@@ -28,7 +28,7 @@ export async function lookUpService(agent: AgentReader, name: string): Promise<D
   const config = (await agent.self())?.DebugConfig;
   if (config === undefined) throw new Error("its port is unknown without agent:read.");
   const domain = (config.DNSDomain ?? "consul").replace(/\.$/, "");
-  const query = /^[\w-]+$/.test(name) ? encodeQuery(`${name}.service.${domain}`, recordTypes.SRV) : undefined;
+  const query = /^[\w-]+$/.test(name) ? encodeDnsQuery(`${name}.service.${domain}`, dnsRecordTypes.SRV) : undefined;
   if (query === undefined) throw new Error("the name of the service is no valid DNS label.");
   const to = dnsAddress(agent, config.DNSAddrs ?? []);
   const isReply = (reply: Bytes): boolean => reply.length >= headerBytes;
@@ -38,7 +38,7 @@ export async function lookUpService(agent: AgentReader, name: string): Promise<D
   const flags = word(reply, 2);
   if (![noError, noSuchName].includes(flags & codeMask))
     throw new DnsFailure(`it answers with the error code ${flags & codeMask}.`);
-  const { answers, extras } = readMessage(reply);
+  const { answers, extras } = decodeDnsMessage(reply);
   const addresses = new Map(extras.flatMap((record) => (record.kind === "address" ? [[record.name, record.address]] : [])));
   const isWhole = (flags & truncatedFlag) === 0 && answers.length < wholeAnswerMax;
   return {

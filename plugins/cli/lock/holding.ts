@@ -1,6 +1,6 @@
 /** Runs the child of `consul lock`, and ends its process group before another can hold the lock. */
 import type { Clock } from "../../../core/ports/clock.ts";
-import type { CommandEnd, GroupCommand, ProcessRunner, RunningGroup } from "../../../core/ports/process-runner.ts";
+import type { ProcessExit, GroupCommand, ProcessRunner, RunningGroup } from "../../../core/ports/process-runner.ts";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
@@ -26,7 +26,7 @@ export interface Holding {
 export async function runHolding(
   { clock, processes, session, lockable, monitorRetries, stop, log }: Holding,
   command: Omit<GroupCommand, "grace">,
-): Promise<{ readonly end: CommandEnd; readonly lost: string | undefined }> {
+): Promise<{ readonly end: ProcessExit; readonly lost: string | undefined }> {
   log("Starting handler");
   const child = startGroup(processes, { ...command, grace: killGrace });
   const timeLeft = (): Millis => session.exclusiveFor() - killMargin;

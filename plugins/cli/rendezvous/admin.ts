@@ -5,7 +5,7 @@
  *   the directory is free ─────► a rendezvous server in this process
  *   a host has the directory ──► that host, as its admin.json says
  */
-import { endpointUrl } from "../../../core/config/atlas-names.ts";
+import { parseRendezvousUrl } from "../../../core/config/atlas-names.ts";
 import { pause } from "../../../core/ports/clock.ts";
 import type { HttpClient } from "../../../core/ports/http.ts";
 import { directoryInUse } from "../../../core/ports/storage.ts";
@@ -43,7 +43,7 @@ export async function askAsAdmin(
   const request = { responseBytesMax, ...asked };
   if (flags.endpoint === "") return askDirectory(context, dataDirectoryOf(context, flags["data-dir"]), request);
   if (flags["data-dir"] !== "") throw new CommandError("Give either -endpoint or -data-dir.");
-  const [endpoint, token] = [endpointUrl(flags.endpoint), context.host.env[adminTokenVariable]];
+  const [endpoint, token] = [parseRendezvousUrl(flags.endpoint), context.host.env[adminTokenVariable]];
   if (endpoint === undefined) throw new CommandError("-endpoint must be a URL such as https://meet.example.com.");
   if (!token) throw new CommandError(`-endpoint needs the rendezvous server's admin token in ${adminTokenVariable}.`);
   return callRendezvous(context.httpClient, { ...request, endpoint, token });

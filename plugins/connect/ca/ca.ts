@@ -33,7 +33,7 @@ import {
   type Charge,
   type Millis,
   type ReadOptions,
-  sameData,
+  deepEqual,
   unauthenticatedShare,
   TimeBudget,
   type WriteOptions,
@@ -88,7 +88,7 @@ export class Ca implements ServedCa {
       await store.fresh("default", cancel);
       const { root, key, configuration } = await provider.record();
       const own = authorityUri(trustDomainFor(root.clusterId));
-      if (!sameData(uris, [own])) throw refusal(`incoming CSR must have the one URI ${own}, but has: ${uris.join(", ")}`);
+      if (!deepEqual(uris, [own])) throw refusal(`incoming CSR must have the one URI ${own}, but has: ${uris.join(", ")}`);
       const validity = lasting(tools.clock.wall(), settingsOf(configuration).intermediateTtl);
       const fields = { ...newAuthorityNames(tools, root.clusterId, "sec"), ...validity };
       logger.log("info", "signing the CA certificate of a secondary datacenter", { name: fields.commonName });

@@ -25,7 +25,7 @@ import {
   type LogIndex,
   messageOf,
   type Millis,
-  sameData,
+  deepEqual,
   type Timer,
 } from "../../../core/plugin/mod.ts";
 import type { CaProvider } from "./provider.ts";
@@ -133,7 +133,7 @@ export class CaRoutine implements LeaderRoutine {
     const { certificates, clock } = this.#options.provider.tools();
     if (ca?.root.id !== root.id || ca.root.clusterId !== root.clusterId || ca.intermediate === "") return undefined;
     const { notBefore, notAfter, keyKind } = await certificates.describe(ca.intermediate);
-    if (!sameData(keyKind, settingsOf(ca.configuration).keyKind)) return undefined;
+    if (!deepEqual(keyKind, settingsOf(ca.configuration).keyKind)) return undefined;
     return clock.wall() < (notBefore + notAfter) / 2 ? { cert: ca.intermediate, key: ca.key } : undefined;
   }
 

@@ -23,7 +23,7 @@ import {
   type Query,
   rejected,
   type Runtime,
-  sameData,
+  deepEqual,
   type StringMap,
   uuid,
 } from "../../../core/plugin/mod.ts";
@@ -66,7 +66,7 @@ export class CaProvider {
   }
 
   /** Whether the store must wait for {@link prepare} before it answers such a query. */
-  holdsBack(query: Query): boolean {
+  blocks(query: Query): boolean {
     if (query.kind !== "caRoots" && query.kind !== "discoveryChain") return false;
     const { catalog, currentConfig } = this.#options;
     if (query.kind === "caRoots" && query.existing) return !currentConfig().connect.isEnabled;
@@ -117,8 +117,8 @@ export class CaProvider {
   configure({ provider, config, state = {}, isForced }: CaConfiguration): Promise<void> {
     return this.change(async (before) => {
       const old = before?.configuration;
-      if (Object.keys(state).length > 0 && !sameData(state, old?.state)) throw rejected(stateIsReadOnly);
-      if (provider === old?.provider && sameData(config, old.config)) return before;
+      if (Object.keys(state).length > 0 && !deepEqual(state, old?.state)) throw rejected(stateIsReadOnly);
+      if (provider === old?.provider && deepEqual(config, old.config)) return before;
       const configuration = { provider, config, state: stateOf(config) ?? old?.state, isForced };
       if (before !== undefined) return reconfigured(this.tools(), before, configuration);
       if (!isPrimary(this.#options.currentConfig())) throw uninitialised();
@@ -134,7 +134,7 @@ export class CaProvider {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const before = catalog.ca;
       const ca = await next(before);
-      if (ca === undefined || sameData(ca, before)) return;
+      if (ca === undefined || deepEqual(ca, before)) return;
       const result = await store.write(
         before ? { kind: "caReplace", ca, index: before.modifyIndex } : { kind: "caCreate", ...ca },
       );

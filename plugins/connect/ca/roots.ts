@@ -19,7 +19,7 @@ import {
   type EpochMillis,
   messageOf,
   type Millis,
-  sameData,
+  deepEqual,
   toHex,
   type Validity,
 } from "../../../core/plugin/mod.ts";
@@ -50,7 +50,8 @@ export async function newCa(tools: CaDependencies, clusterId: string, configurat
 export async function reconfigured(tools: CaDependencies, before: CaRecord, configuration: CaConfiguration): Promise<CaFields> {
   const [old, next] = [settingsOf(before.configuration), settingsOf(configuration)];
   const isSecondary = before.intermediate !== "";
-  const hasSameRoot = old.privateKey === next.privateKey && old.rootCert === next.rootCert && sameData(old.keyKind, next.keyKind);
+  const hasSameRoot =
+    old.privateKey === next.privateKey && old.rootCert === next.rootCert && deepEqual(old.keyKind, next.keyKind);
   if (isSecondary || hasSameRoot) return { ...before, configuration };
   const made = await newCa(tools, before.root.clusterId, configuration);
   if (made.root.id === before.root.id) return { ...before, configuration };

@@ -36,7 +36,7 @@ import {
   textOf,
   timeJson,
   uint64,
-  writeOptions,
+  parseWriteOptions,
 } from "../../http/extension.ts";
 import type { CaApi } from "../ca/rpc.ts";
 import type { LeafCertificates } from "../leaf-certificates.ts";
@@ -115,7 +115,7 @@ async function configure({ agent }: ApiContext, ca: CaApi, request: HttpRequest)
     state: stringMap(body["State"]),
     isForced: flag(body["ForceWithoutCrossSigning"]) || flag(body["force_without_cross_signing"]),
   };
-  await ca.configure(wanted, writeOptions(request, agent)).catch((error: unknown) => {
+  await ca.configure(wanted, parseWriteOptions(request, agent)).catch((error: unknown) => {
     if (messageOf(error) !== stateIsReadOnly) throw error;
     throw new HttpError(400, "Bad request: Provider State is read-only. It must be omitted or identical to the current value");
   });

@@ -43,7 +43,7 @@ import {
   type Route,
   serveShared,
   textHeaders,
-  writeOptions,
+  parseWriteOptions,
 } from "../../http/extension.ts";
 import { isUnknownKind, knowsLaterKinds } from "../later-kinds.ts";
 
@@ -86,7 +86,10 @@ function decoding<Result>(decode: () => Result): Result {
 /** Resolves with false if the entry has another index than that of `?cas`. */
 async function write({ agent }: ApiContext, request: HttpRequest, command: ConnectCommand): Promise<boolean> {
   const index = casIndex(request);
-  const result = await agent.store.write({ ...command, ...(index !== undefined && { index }) }, writeOptions(request, agent));
+  const result = await agent.store.write(
+    { ...command, ...(index !== undefined && { index }) },
+    parseWriteOptions(request, agent),
+  );
   if (result.kind === "rejected") throw isUnknownKind(result.message) ? needsLaterServers() : rejected(result.message);
   return result.kind === "took" && result.effect;
 }

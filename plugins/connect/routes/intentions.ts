@@ -44,7 +44,7 @@ import {
   renderers,
   type Route,
   serveShared,
-  writeOptions,
+  parseWriteOptions,
 } from "../../http/extension.ts";
 import { needsLaterServers, reading } from "./config.ts";
 import { intentionBody, intentionJson, readDraft } from "./intention-json.ts";
@@ -196,7 +196,7 @@ async function deleteExact(context: ApiContext, request: HttpRequest): Promise<H
  */
 async function findByMatch({ agent }: ApiContext, request: HttpRequest, ends: Ends): Promise<IntentionRecord | undefined> {
   const query = { kind: "intentionMatch", side: "destination", ends: [ends.destination] } as const;
-  const where = { datacenter: agent.config.acl.primaryDatacenter, ...writeOptions(request, agent) };
+  const where = { datacenter: agent.config.acl.primaryDatacenter, ...parseWriteOptions(request, agent) };
   const { answer } = await agent.store.read<"intentionMatch">(query, { ...where, consistency: "default" });
   return answer[0]?.find((row) => sameEnds(row, ends));
 }
@@ -218,7 +218,7 @@ function lacksNames(message: string): boolean {
 }
 
 async function write({ agent }: ApiContext, request: HttpRequest, command: Command): Promise<CommandResult> {
-  const result = await agent.store.write(command, writeOptions(request, agent));
+  const result = await agent.store.write(command, parseWriteOptions(request, agent));
   if (result.kind === "rejected") throw rejected(result.message);
   return result;
 }

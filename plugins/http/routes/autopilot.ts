@@ -23,7 +23,7 @@ import { JsonError, readJson } from "../../../core/go/json.ts";
 import { jsonArray, jsonString, jsonStringMap, jsonStrings } from "../../../core/go/json-write.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import type { StringMap } from "../../../core/types/json.ts";
-import { isPretty, readParameters, writeOptions } from "../query.ts";
+import { isPretty, readParameters, parseWriteOptions } from "../query.ts";
 import { booleanReply, jsonBody, jsonReply, HttpError, textReply } from "../reply.ts";
 import { timeJson } from "../times.ts";
 
@@ -87,7 +87,7 @@ const configurationType = struct("api.AutopilotConfiguration", {
 /** Replaces all settings. Missing fields get Consul's defaults, not the agent's configuration. */
 async function configure(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { agent } = context;
-  const where = writeOptions(request, agent);
+  const where = parseWriteOptions(request, agent);
   const settings = settingsOf(await readBody(request));
   const { query } = request;
   const pretty = isPretty(request, agent);

@@ -7,7 +7,7 @@ import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Method, Route } from "../extension.ts";
 import type { Decoded } from "../../../core/go/json-decode.ts";
 import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
-import { isPretty, readParameters, writeOptions } from "../query.ts";
+import { isPretty, readParameters, parseWriteOptions } from "../query.ts";
 import { emptyReply, HttpError, jsonBody, jsonReply } from "../reply.ts";
 import { coordinateEntryJson } from "../shapes.ts";
 import { rendered, renderedList, withoutIndex } from "../shared.ts";
@@ -80,7 +80,7 @@ async function update(context: ApiContext, request: HttpRequest): Promise<HttpRe
   const body = await readBody(request, coordinateUpdate, { unknownFields: "refuse" });
   const { agent } = context;
   const coordinate = coordinateOf(body["Coord"]);
-  const where = writeOptions(request, agent);
+  const where = parseWriteOptions(request, agent);
   // Servers of other datacenters check the coordinate themselves.
   if (agent.config.server && where.datacenter === undefined) refuseOdd(coordinate);
   const segment = textOf(body["Segment"]);

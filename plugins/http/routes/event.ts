@@ -10,7 +10,7 @@ import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { parseUint64 } from "../../../core/go/numbers.ts";
 import { jsonArray, jsonBytes, jsonString } from "../../../core/go/json-write.ts";
-import { isPretty, parseWait, refuseUnprintableName, writeOptions } from "../query.ts";
+import { isPretty, parseWait, refuseUnprintableName, parseWriteOptions } from "../query.ts";
 import { jsonReply, HttpError } from "../reply.ts";
 
 /**
@@ -39,7 +39,7 @@ async function fire({ agent }: ApiContext, request: HttpRequest): Promise<HttpRe
       serviceFilter: request.query.get("service"),
       tagFilter: request.query.get("tag"),
     },
-    writeOptions(request, agent),
+    parseWriteOptions(request, agent),
   );
   return jsonReply(eventJson(event), isPretty(request, agent));
 }

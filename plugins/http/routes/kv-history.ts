@@ -5,7 +5,7 @@ import { goQuote } from "../../../core/go/text.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { isPretty, readParameters, refuseNamespace, writeOptions } from "../query.ts";
+import { isPretty, readParameters, refuseNamespace, parseWriteOptions } from "../query.ts";
 import { booleanReply, jsonBody, HttpError } from "../reply.ts";
 import { rendered } from "../shared.ts";
 
@@ -38,7 +38,7 @@ function ruleJson({ prefix, isEnabled }: HistoryRule): string {
 
 async function set({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const command = { kind: "kvHistorySet", prefix: prefixOf(request), isEnabled: request.method === "PUT" } as const;
-  const result = await agent.store.write(command, writeOptions(request, agent));
+  const result = await agent.store.write(command, parseWriteOptions(request, agent));
   if (result.kind === "rejected") throw new AgentError("rejected", { message: result.message });
   return booleanReply(true, isPretty(request, agent));
 }

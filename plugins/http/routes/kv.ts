@@ -10,7 +10,7 @@ import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { parseUint64 } from "../../../core/go/numbers.ts";
 import { jsonArray, jsonString, jsonStrings } from "../../../core/go/json-write.ts";
-import { isPretty, type ReadParameters, readWithoutNamespace, refuseUnprintableName, writeOptions } from "../query.ts";
+import { isPretty, type ReadParameters, readWithoutNamespace, refuseUnprintableName, parseWriteOptions } from "../query.ts";
 import type { QueryValues } from "../query-string.ts";
 import { booleanReply, HttpError, jsonBody } from "../reply.ts";
 import { kvJson } from "../shapes.ts";
@@ -171,7 +171,7 @@ function remove(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
 
 /** Answers whether the operation took effect. Only operations with a condition can fail to. */
 async function applyKv({ agent }: ApiContext, request: HttpRequest, op: KvOp): Promise<HttpReply> {
-  const result = await agent.store.write({ kind: "kv", op, now: agent.store.now() }, writeOptions(request, agent));
+  const result = await agent.store.write({ kind: "kv", op, now: agent.store.now() }, parseWriteOptions(request, agent));
   if (result.kind === "rejected") throw new AgentError("rejected", { message: result.message });
   const isUnconditional = op.op === "set" || op.op === "delete" || op.op === "deleteTree";
   return booleanReply(isUnconditional || (result.kind === "took" && result.effect), isPretty(request, agent));

@@ -1,5 +1,5 @@
 /** /v1/agent/metrics, for runtimes whose metrics can be read. */
-import type { Labels, MetricAggregate, MetricGauge, Metrics, ReadableMetrics } from "../../../core/ports/telemetry.ts";
+import type { MetricLabels, MetricAggregate, MetricGauge, Metrics, ReadableMetrics } from "../../../core/ports/telemetry.ts";
 import type { EpochMillis } from "../../../core/types/ids.ts";
 import { jsonArray, jsonString, jsonStringMap, sortByBytes } from "../../../core/go/json-write.ts";
 import { emptyBytes, utf8 } from "../../../core/types/bytes.ts";
@@ -23,14 +23,16 @@ export function metricsJson(metrics: ReadableMetrics): string {
 }
 
 /** Sorts by name, then by labels. */
-function sorted<Shown extends { readonly name: string; readonly labels: Labels }>(shown: readonly Shown[]): readonly Shown[] {
+function sorted<Shown extends { readonly name: string; readonly labels: MetricLabels }>(
+  shown: readonly Shown[],
+): readonly Shown[] {
   const keyed = new Map(shown.map((one) => [hash(one), one]));
   const keys = [...keyed.keys()];
   sortByBytes(keys);
   return keys.map((key) => keyed.get(key) as Shown);
 }
 
-function hash({ name, labels }: { readonly name: string; readonly labels: Labels }): string {
+function hash({ name, labels }: { readonly name: string; readonly labels: MetricLabels }): string {
   return (
     name +
     Object.entries(labels)

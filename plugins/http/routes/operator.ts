@@ -1,6 +1,6 @@
 /** /v1/operator/raft/: lists the Raft peers, removes one, and transfers leadership. */
 import { permissionsTo } from "../../../core/acl/operations.ts";
-import { admit, demandAll } from "../../../core/api/admit.ts";
+import { authorizeRequest, demandAll } from "../../../core/api/admit.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import type { ApiContext } from "../context.ts";
@@ -20,7 +20,7 @@ export function operatorRoutes(context: ApiContext): readonly Route[] {
 /** Lists the servers. One that gossip does not know is called "(unknown)". */
 async function raftConfiguration(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { agent } = context;
-  const options = await admit(agent, readParameters(request, agent).options, permissionsTo.inspect);
+  const options = await authorizeRequest(agent, readParameters(request, agent).options, permissionsTo.inspect);
   const versions = new Map(agent.cluster.members("lan").map(({ tags }) => [tags["id"], tags["raft_vsn"]]));
   const servers = jsonArray(
     await agent.cluster.raftServers(options),
@@ -43,7 +43,7 @@ async function removePeer({ agent }: ApiContext, request: HttpRequest): Promise<
       "Bad request: Must specify either ?id with the server's ID or ?address with IP:port of peer to remove",
     );
   if (byId && byAddress) throw new HttpError(400, "Bad request: Must specify only one of ?id or ?address");
-  const where = await admit(agent, readParameters(request, agent).options, permissionsTo.operate);
+  const where = await authorizeRequest(agent, readParameters(request, agent).options, permissionsTo.operate);
   const peer = (await agent.cluster.raftServers({ ...where, consistency: "default" })).find((server) =>
     byId ? server.id === query.get("id") : server.address === query.get("address"),
   );
@@ -60,7 +60,7 @@ async function removePeer({ agent }: ApiContext, request: HttpRequest): Promise<
 }
 
 async function transferLeader({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
-  const where = await admit(agent, readParameters(request, agent).options, permissionsTo.operate);
+  const where = await authorizeRequest(agent, readParameters(request, agent).options, permissionsTo.operate);
   await agent.cluster.transferLeadership(request.query.get("id") || undefined, where);
   return jsonReply('{"Success":true}', isPretty(request, agent));
 }

@@ -2,7 +2,7 @@
  * /v1/agent/metrics?format=prometheus: the text format 0.0.4, with the names and types of Consul's
  * Prometheus sink.
  */
-import type { Labels, MetricAggregate, MetricsTotals } from "../../../core/ports/telemetry.ts";
+import type { MetricLabels, MetricAggregate, MetricsTotals } from "../../../core/ports/telemetry.ts";
 import { sortByBytes } from "../../../core/go/json-write.ts";
 
 export const prometheusType = "text/plain; version=0.0.4; charset=utf-8";
@@ -21,7 +21,7 @@ interface Family {
  */
 export function prometheusText({ gauges, counters, samples }: MetricsTotals): string {
   const families = new Map<string, Family>();
-  const add = (name: string, type: Family["type"], labels: Labels, lines: (name: string) => string): void => {
+  const add = (name: string, type: Family["type"], labels: MetricLabels, lines: (name: string) => string): void => {
     const flat = flatten(name);
     let family = families.get(flat);
     if (family === undefined) {
@@ -64,7 +64,7 @@ function flatten(name: string): string {
   return /^[0-9]/.test(flat) ? `_${flat}` : flat;
 }
 
-function labelText(labels: Labels, last?: string): string {
+function labelText(labels: MetricLabels, last?: string): string {
   const names = Object.keys(labels);
   sortByBytes(names);
   const texts = names.map((name) => `${flatten(name)}="${escaped(labels[name] ?? "")}"`);

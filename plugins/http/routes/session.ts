@@ -12,7 +12,7 @@ import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { any, custom, type DecodedFields, slice, string, struct, uint64 } from "../../../core/go/json-decode.ts";
 import { JsonError } from "../../../core/go/json.ts";
 import { jsonString } from "../../../core/go/json-write.ts";
-import { isPretty, readWithoutNamespace, refuseNamespace, writeOptions } from "../query.ts";
+import { isPretty, readWithoutNamespace, refuseNamespace, parseWriteOptions } from "../query.ts";
 import { booleanReply, HttpError, jsonBody, jsonReply } from "../reply.ts";
 import { sessionJson } from "../shapes.ts";
 import { rendered } from "../shared.ts";
@@ -97,7 +97,7 @@ async function create(context: ApiContext, request: HttpRequest): Promise<HttpRe
   const { agent } = context;
   const given = await optionalBody(request);
   const body = given ? decodeBody(given, sessionBody, { unknownFields: "ignore" }) : {};
-  const where = writeOptions(request, agent);
+  const where = parseWriteOptions(request, agent);
   const session = newSession(context, body, where.datacenter === undefined);
   const result = await agent.store.write({ kind: "sessionCreate", session, now: agent.store.now() }, where);
   if (result.kind === "rejected") throw rejected(result.message);
@@ -166,7 +166,10 @@ async function destroy(context: ApiContext, request: HttpRequest): Promise<HttpR
   refuseNamespace(request);
   const { agent } = context;
   const id = requiredName(request, "Missing session");
-  const result = await agent.store.write({ kind: "sessionDestroy", id, now: agent.store.now() }, writeOptions(request, agent));
+  const result = await agent.store.write(
+    { kind: "sessionDestroy", id, now: agent.store.now() },
+    parseWriteOptions(request, agent),
+  );
   if (result.kind === "rejected") throw rejected(result.message);
   return booleanReply(true, isPretty(request, agent));
 }
@@ -175,7 +178,7 @@ async function renew(context: ApiContext, request: HttpRequest): Promise<HttpRep
   refuseNamespace(request);
   const { agent } = context;
   const id = requiredName(request, "Missing session");
-  const options = writeOptions(request, agent);
+  const options = parseWriteOptions(request, agent);
   const session = await find(context, id, options);
   // Also asked for a session that was not found: it may be hidden, and the answer a denial.
   if (!(await agent.store.renewSession(id, options)) || session === undefined)

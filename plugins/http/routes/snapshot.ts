@@ -11,11 +11,11 @@ import type { WriteOptions } from "../../../core/api/store.ts";
 import { archiveBytesMax } from "../../../core/archive/format.ts";
 import type { SnapshotApi } from "../../../core/api/archive.ts";
 import { type Bytes, concat } from "../../../core/types/bytes.ts";
-import { type Cancel, clientGone } from "../../../core/types/cancel.ts";
+import { type Cancel, cancelledError } from "../../../core/types/cancel.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { writeOptions } from "../query.ts";
+import { parseWriteOptions } from "../query.ts";
 import { emptyReply } from "../reply.ts";
 import { metaHeaders } from "../shared.ts";
 import { notSupported } from "./unsupported.ts";
@@ -28,7 +28,7 @@ export function snapshotRoutes(context: ApiContext): readonly Route[] {
       methods: ["GET", "PUT"],
       async handle(request) {
         const { agent } = context;
-        const where = writeOptions(request, agent);
+        const where = parseWriteOptions(request, agent);
         if (agent.snapshots === undefined) throw notSupported("/v1/snapshot in a runtime without compression");
         if (request.method === "GET") return save(agent.snapshots, request, where);
         // An unauthorized caller must neither fill the memory nor keep others from restoring.
@@ -68,7 +68,7 @@ async function whole(content: AsyncIterable<Bytes>, cancel: Cancel): Promise<Byt
   const parts: Bytes[] = [];
   let length = 0;
   for await (const part of content) {
-    if (cancel.aborted) throw clientGone();
+    if (cancel.aborted) throw cancelledError();
     length += part.length;
     if (length > archiveBytesMax)
       throw new AgentError("too-large", { message: `Cannot make the archive: it exceeds ${archiveBytesMax} bytes` });

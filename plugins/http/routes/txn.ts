@@ -22,7 +22,7 @@ import {
 } from "../../../core/go/json-decode.ts";
 import { JsonError, readJson } from "../../../core/go/json.ts";
 import { indentJson, jsonArray, jsonPieces, jsonString } from "../../../core/go/json-write.ts";
-import { isPretty, readParameters, writeOptions } from "../query.ts";
+import { isPretty, readParameters, parseWriteOptions } from "../query.ts";
 import { jsonBody, jsonHeaders, jsonReply, HttpError } from "../reply.ts";
 import { txnResultJson } from "../shapes.ts";
 import { joined, leaderHeaders } from "../shared.ts";
@@ -53,7 +53,7 @@ async function transact(context: ApiContext, request: HttpRequest): Promise<Http
   const ops = await readOps(context, request);
   const pretty = isPretty(request, agent);
   if (isReadOnly(ops)) return read(context, request, ops, pretty);
-  const result = await agent.store.write({ kind: "txn", ops, now: agent.store.now() }, writeOptions(request, agent));
+  const result = await agent.store.write({ kind: "txn", ops, now: agent.store.now() }, parseWriteOptions(request, agent));
   if (result.kind === "rejected") throw rejected(result.message);
   if (result.kind !== "txn") throw rejected("the transaction gave no result");
   if (result.isCut === true) throw rejected(cutMessage);

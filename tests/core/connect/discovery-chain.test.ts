@@ -17,7 +17,7 @@ import { decodeStruct } from "../../../core/connect/entry-decode.ts";
 import { parseEntry } from "../../../core/connect/entry-rules.ts";
 import { parseHcl } from "../../../core/hcl/hcl.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
-import { sameData } from "../../../core/types/same.ts";
+import { deepEqual } from "../../../core/types/same.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { registration, serviceFields } from "../../support/registration.ts";
 import { runBlocks } from "../../support/script.ts";
@@ -96,7 +96,7 @@ runBlocks("connect", () => {
     const follower = rig.catalog.watches.follow(before.wakes);
     return () => {
       const after = rig.catalog.evaluate<QueryKind>(queryOf(line));
-      if (!sameData(before.answer, after.answer)) assert.ok(follower.changed && after.index > before.index, line);
+      if (!deepEqual(before.answer, after.answer)) assert.ok(follower.changed && after.index > before.index, line);
       follower.close();
     };
   };

@@ -1,6 +1,6 @@
 import dnsPacket from "dns-packet";
 import { readFrame, writeFrame } from "../../../core/dns/frames.ts";
-import { lookupsMax, Names } from "../../../core/dns/names.ts";
+import { lookupsMax, DnsResolver } from "../../../core/dns/names.ts";
 import type { Bytes } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -53,7 +53,7 @@ function machine(
       });
     }),
   );
-  const names = new Names({
+  const names = new DnsResolver({
     clock: world.clock,
     crypto: { randomBytes: (length) => new Uint8Array(length).fill(7) },
     datagrams: world.datagrams(),

@@ -1,5 +1,5 @@
 import dnsPacket from "dns-packet";
-import { readMessage } from "../../../core/dns/read-message.ts";
+import { decodeDnsMessage } from "../../../core/dns/read-message.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 
@@ -15,14 +15,15 @@ const whole = dnsPacket.encode({
 
 describe("reading a DNS message", () => {
   it("gives the known records of each section, and none that is cut off", () => {
-    const { answers, extras } = readMessage(whole);
+    const { answers, extras } = decodeDnsMessage(whole);
     assert.deepEqual(answers, [{ kind: "srv", name: "t.test", ttlSeconds: 70_000, target: "h.test", port: 81 }]);
     assert.deepEqual(extras, [{ kind: "address", name: "h.test", ttlSeconds: 0, address: "fd00::1" }]);
-    for (let length = 0; length < whole.length; length++) assert.deepEqual(readMessage(whole.subarray(0, length)).extras, []);
+    for (let length = 0; length < whole.length; length++)
+      assert.deepEqual(decodeDnsMessage(whole.subarray(0, length)).extras, []);
   });
 
   it("ends at a name that points at itself", () => {
-    assert.deepEqual(readMessage(Uint8Array.of(...whole.subarray(0, 12), 0xc0, 12, 0, 1, 0, 1)).questions, []);
+    assert.deepEqual(decodeDnsMessage(Uint8Array.of(...whole.subarray(0, 12), 0xc0, 12, 0, 1, 0, 1)).questions, []);
   });
 
   it("never throws, whichever bytes are damaged", () => {
@@ -30,7 +31,7 @@ describe("reading a DNS message", () => {
       fc.property(fc.array(fc.tuple(fc.nat(whole.length - 1), fc.nat(255))), (damages) => {
         const bytes = new Uint8Array(whole);
         for (const [at, byte] of damages) bytes[at] = byte;
-        readMessage(bytes);
+        decodeDnsMessage(bytes);
       }),
     );
   });

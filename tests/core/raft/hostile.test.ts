@@ -7,7 +7,7 @@ import type { LogEntry } from "../../../core/ports/storage.ts";
 import { encodeConfiguration } from "../../../core/raft/membership.ts";
 import { entryCommand, entryConfiguration, type RaftMessage, type WriteTicket } from "../../../core/raft/messages.ts";
 import { RaftMachine } from "../../../core/raft/raft.ts";
-import { failedWith } from "../../../core/types/errors.ts";
+import { hasErrorCode } from "../../../core/types/errors.ts";
 import { assert, describe, it, stepTrapped } from "../../support/harness.ts";
 import { seededRandom } from "../../support/raft-driver.ts";
 
@@ -111,7 +111,7 @@ function receive(machine: RaftMachine, now: number, message: RaftMessage): void 
   try {
     stepTrapped(machine, now, { kind: "message", message });
   } catch (error) {
-    if (!failedWith(error, "log-conflict")) throw error;
+    if (!hasErrorCode(error, "log-conflict")) throw error;
     assert.deepEqual(logEnd(), before);
   }
 }

@@ -5,7 +5,7 @@
  */
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
 import { type GossipConfig, lanDefaults, type SwimConfig } from "../../../core/swim/config.ts";
-import { below, between, type Random } from "../../../core/ports/random.ts";
+import { below, randomBetween, type Random } from "../../../core/ports/random.ts";
 import { consulVersion, type SerfConfig, serfDefaults } from "../../../core/serf/config.ts";
 import type { SerfEvent, SerfInput } from "../../../core/serf/inputs.ts";
 import { SerfMachine } from "../../../core/serf/serf.ts";
@@ -211,7 +211,7 @@ export class PoolSimulation {
     const copies = below(this.#random, 1000) < duplicatesPerMille ? 2 : 1;
     for (let copy = 0; copy < copies; copy++) {
       if (below(this.#random, 1000) < lossPerMille) continue;
-      this.#after(between(this.#random, delayMin, delayMax), () => {
+      this.#after(randomBetween(this.#random, delayMin, delayMax), () => {
         const target = this.#byIp.get(ip);
         if (target === undefined || !this.#reaches(from, target)) return;
         this.#deliver(target, from, packet);

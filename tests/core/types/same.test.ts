@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
-import { sameData } from "../../../core/types/same.ts";
+import { deepEqual } from "../../../core/types/same.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 
 describe("plain data", () => {
   it("is the same whatever the order of keys, and with undefined members left out", () => {
-    assert.ok(sameData({ a: 1, b: [{ c: "x" }] }, { b: [{ c: "x", d: undefined }], a: 1 }));
-    assert.ok(sameData({ a: undefined }, {}));
+    assert.ok(deepEqual({ a: 1, b: [{ c: "x" }] }, { b: [{ c: "x", d: undefined }], a: 1 }));
+    assert.ok(deepEqual({ a: undefined }, {}));
   });
 
   it("differs when an empty map or list stands where there is none", () => {
@@ -19,8 +19,8 @@ describe("plain data", () => {
       [{ constructor: "x" }, {}],
       [{ a: 1 }, { b: 1 }],
     ]) {
-      assert.ok(!sameData(left, right));
-      assert.ok(!sameData(right, left));
+      assert.ok(!deepEqual(left, right));
+      assert.ok(!deepEqual(right, left));
     }
   });
 
@@ -29,8 +29,8 @@ describe("plain data", () => {
     fc.assert(
       fc.property(value, value, (left, right) => {
         const plain = (each: unknown): unknown => JSON.parse(JSON.stringify(each));
-        assert.ok(sameData(plain(left), plain(left)));
-        assert.equal(sameData(plain(left), plain(right)), isDeepStrictEqual(plain(left), plain(right)));
+        assert.ok(deepEqual(plain(left), plain(left)));
+        assert.equal(deepEqual(plain(left), plain(right)), isDeepStrictEqual(plain(left), plain(right)));
       }),
     );
   });

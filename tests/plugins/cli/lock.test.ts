@@ -3,7 +3,7 @@
  * its child processes end.
  */
 import type { Cancel } from "../../../core/types/cancel.ts";
-import type { CommandEnd, LiveCommand, ProcessRunner } from "../../../core/ports/process-runner.ts";
+import type { ProcessExit, LiveCommand, ProcessRunner } from "../../../core/ports/process-runner.ts";
 import type { HttpClient } from "../../../core/ports/http.ts";
 import { CommandError } from "../../../plugins/cli/command.ts";
 import { command } from "../../../plugins/cli/commands/lock.ts";
@@ -17,7 +17,7 @@ import { type AgentUnderTest, createAgentUnderTest } from "../http/agent-under-t
 interface Child {
   readonly command: LiveCommand;
   readonly signals: string[];
-  end(end: CommandEnd): void;
+  end(end: ProcessExit): void;
 }
 
 /** A host that receives signals from the test. */
@@ -63,8 +63,8 @@ function lock(agent: AgentUnderTest, ...words: readonly string[]) {
     run: () => assert.fail("a lock's child lives as long as it likes"),
     start(command) {
       const signals: string[] = [];
-      let end: (end: CommandEnd) => void = () => {};
-      const ended = new Promise<CommandEnd>((resolve) => {
+      let end: (end: ProcessExit) => void = () => {};
+      const ended = new Promise<ProcessExit>((resolve) => {
         end = resolve;
       });
       children.push({ command, signals, end });
@@ -110,7 +110,7 @@ async function keysOf({ app }: AgentUnderTest): Promise<readonly string[]> {
   return response.status === 404 ? [] : ((await response.json()) as readonly string[]);
 }
 
-const done: CommandEnd = { kind: "exited", code: 0 };
+const done: ProcessExit = { kind: "exited", code: 0 };
 
 /** Requests of the platform take nothing but an AbortSignal. */
 function platformSignal(cancel: Cancel | undefined): AbortSignal {

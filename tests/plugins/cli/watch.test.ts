@@ -1,5 +1,5 @@
 import type { Clock } from "../../../core/ports/clock.ts";
-import type { Command, CommandResult, ProcessRunner } from "../../../core/ports/process-runner.ts";
+import type { ProcessCommand, ProcessResult, ProcessRunner } from "../../../core/ports/process-runner.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { runCommandLine } from "../../../plugins/cli/command-line.ts";
 import type { CliContext } from "../../../plugins/cli/context.ts";
@@ -10,7 +10,7 @@ interface Watched {
   readonly code: number;
   readonly host: FakeHost;
   readonly targets: readonly string[];
-  readonly children: readonly Command[];
+  readonly children: readonly ProcessCommand[];
   /** The delays for which the clock was asked. */
   readonly pauses: readonly number[];
 }
@@ -26,10 +26,10 @@ async function watch(options: {
 }): Promise<Watched> {
   const host = new FakeHost({ argv: ["watch", "-type=key", "-key=a", ...options.words] });
   const httpClient = new ScriptedHttpClient([{ status: 200, body: "{}" }, ...options.answers]);
-  const children: Command[] = [];
+  const children: ProcessCommand[] = [];
   const pauses: number[] = [];
   const processes: ProcessRunner = {
-    run(command): Promise<CommandResult> {
+    run(command): Promise<ProcessResult> {
       const code = options.exits[children.length] as number;
       children.push(command);
       return Promise.resolve({ kind: "exited", code, output: utf8(`child ${children.length}\n`), outputBytesTotal: 8 });

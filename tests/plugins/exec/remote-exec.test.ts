@@ -2,7 +2,7 @@ import { RemoteExec } from "../../../plugins/exec/remote-exec.ts";
 import type { Command, KvOp } from "../../../core/catalog/model/commands.ts";
 import type { UserEvent } from "../../../core/api/events.ts";
 import type { StoreApi } from "../../../core/api/store.ts";
-import type { CommandEnd, LiveCommand, Logger, ProcessRunner } from "../../../core/ports/mod.ts";
+import type { ProcessExit, LiveCommand, Logger, ProcessRunner } from "../../../core/ports/mod.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { FakeHost } from "../../support/fake-host.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -19,7 +19,7 @@ function createExec(job: object | string | undefined) {
   const lines: string[] = [];
   const started: LiveCommand[] = [];
   const signals: string[] = [];
-  let end: (end: CommandEnd) => void = () => {};
+  let end: (end: ProcessExit) => void = () => {};
   const state = { gone: false };
   const store = {
     now: () => 0,
@@ -41,7 +41,7 @@ function createExec(job: object | string | undefined) {
     run: () => assert.fail("output is wanted as it comes"),
     start(command) {
       started.push(command);
-      const ended = new Promise<CommandEnd>((resolve) => {
+      const ended = new Promise<ProcessExit>((resolve) => {
         end = resolve;
       });
       return { pid: 1, signal: (signal) => void signals.push(signal), ended };
@@ -63,7 +63,7 @@ function createExec(job: object | string | undefined) {
     assert.ok(command !== undefined && command.output !== "inherit");
     return command.output(utf8(output));
   };
-  return { exec, clock, host, written, reads, lines, started, signals, state, print, end: (how: CommandEnd) => end(how) };
+  return { exec, clock, host, written, reads, lines, started, signals, state, print, end: (how: ProcessExit) => end(how) };
 }
 
 function ask(payload = '{"Prefix":"_rexec","Session":"s1"}'): UserEvent {

@@ -4,7 +4,7 @@ import { createHooks, type Hooks } from "../../../core/plugin/hooks.ts";
 import { type AnyPlugin, PluginHost } from "../../../core/plugin/host.ts";
 import type { DirectRequest, DirectResponse } from "../../../core/ports/http.ts";
 import type { HttpClientRequest, Logger, Runtime } from "../../../core/ports/mod.ts";
-import type { Command, CommandResult } from "../../../core/ports/process-runner.ts";
+import type { ProcessCommand, ProcessResult } from "../../../core/ports/process-runner.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { innerApi } from "../../../plugins/http/extension.ts";
@@ -21,12 +21,12 @@ class Scene {
   readonly clock = new VirtualClock();
   readonly log: string[] = [];
   readonly asked: string[] = [];
-  readonly commands: { readonly command: Command; readonly cancel: Cancel | undefined }[] = [];
+  readonly commands: { readonly command: ProcessCommand; readonly cancel: Cancel | undefined }[] = [];
   readonly sent: HttpClientRequest[] = [];
   readonly hooks: Hooks;
   readonly host: PluginHost;
   /** How programs end. "never" means that they run until they are cancelled. */
-  exit: CommandResult | "never" = { kind: "exited", code: 0, output: utf8("done"), outputBytesTotal: 4 };
+  exit: ProcessResult | "never" = { kind: "exited", code: 0, output: utf8("done"), outputBytesTotal: 4 };
   status = 200;
   #index = 1;
   #waiting: (() => void)[] = [];
@@ -63,11 +63,11 @@ class Scene {
       logger: this.#logger(""),
       host: { env: { SHELL: "/bin/test-shell" } },
       processes: {
-        run: (command: Command, cancel?: Cancel): Promise<CommandResult> => {
+        run: (command: ProcessCommand, cancel?: Cancel): Promise<ProcessResult> => {
           this.commands.push({ command, cancel });
           if (this.exit !== "never") return Promise.resolve(this.exit);
           return new Promise((resolve) => {
-            const killed: CommandResult = { kind: "signalled", signal: "killed", output: utf8(""), outputBytesTotal: 0 };
+            const killed: ProcessResult = { kind: "signalled", signal: "killed", output: utf8(""), outputBytesTotal: 0 };
             cancel?.addEventListener("abort", () => resolve(killed));
           });
         },
@@ -168,7 +168,7 @@ describe("watches of the configuration", () => {
   it("how a program fails, and of long outputs the end, is logged; the watch goes on", async () => {
     const scene = await started(watchA);
     const output = utf8("the end");
-    const exits: readonly CommandResult[] = [
+    const exits: readonly ProcessResult[] = [
       { kind: "exited", code: 3, output, outputBytesTotal: 9000 },
       { kind: "signalled", signal: "killed", output, outputBytesTotal: 7 },
       { kind: "failed", error: new Error('exec: "./go": executable file not found in $PATH') },

@@ -7,7 +7,7 @@ import { type Change, type Cursor, parseStart } from "../../../core/catalog/mode
 import { isDeletion } from "../../../core/catalog/tables/kv-history.ts";
 import type { KvRecord } from "../../../core/catalog/model/records.ts";
 import type { LogIndex } from "../../../core/types/ids.ts";
-import { sameData } from "../../../core/types/same.ts";
+import { deepEqual } from "../../../core/types/same.ts";
 import type { NaiveStore } from "./naive-store.ts";
 import { check } from "./violation.ts";
 
@@ -55,7 +55,7 @@ export class ChangeReader {
     this.#lastIndex = index;
     if (kind !== "key") return;
     const { key } = (after ?? before) as KvRecord;
-    check(sameData(before, this.#mirror.get(key)), rule, () => `change ${id} of ${key} does not begin where the last one ended`);
+    check(deepEqual(before, this.#mirror.get(key)), rule, () => `change ${id} of ${key} does not begin where the last one ended`);
     this.#mirror.set(key, after);
     if (!change.isState) this.#collected.add(`${index} ${key}`);
   }

@@ -1,4 +1,4 @@
-import { below, between, type Random } from "../../../core/ports/random.ts";
+import { below, randomBetween, type Random } from "../../../core/ports/random.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 
 /** The faults of a link. Rates are in packets per thousand. */
@@ -55,7 +55,7 @@ export class GossipNetwork {
 
   delay(from: number, to: number): Millis {
     const { delayMin, delayMax, reorderPerMille } = this.faults;
-    const delay = this.latency(from, to) + between(this.#random, delayMin, delayMax);
+    const delay = this.latency(from, to) + randomBetween(this.#random, delayMin, delayMax);
     return reorderPerMille > 0 && below(this.#random, 1000) < reorderPerMille ? delay * reorderedDelay : delay;
   }
 }

@@ -5,7 +5,7 @@
  *   1. safety    crashes, restarts, pauses, one-way cuts, leaves, user events, loss, duplicates, reordering; checks always
  *   2. liveness  the network heals; all tables agree within a bound, and an event reaches everyone once
  */
-import { below, between, type Random, shuffle } from "../../../core/ports/random.ts";
+import { below, randomBetween, type Random, shuffle } from "../../../core/ports/random.ts";
 import { lanDefaults, type SwimConfig } from "../../../core/swim/config.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
@@ -93,7 +93,7 @@ class Swarm {
       duplicatePerMille: this.#chance(500) ? 0 : below(random, 200),
       reorderPerMille: this.#chance(500) ? 0 : below(random, 100),
       delayMin: 0.1,
-      delayMax: this.#chance(500) ? 2 : between(random, 2, 120),
+      delayMax: this.#chance(500) ? 2 : randomBetween(random, 2, 120),
     };
     const lossy = world.network.faults.lossPerMille > 0 || world.network.faults.delayMax > 50;
     if (lossy) for (const host of world.hosts) host.troubledAt = Number.POSITIVE_INFINITY;
@@ -103,7 +103,7 @@ class Swarm {
       2 + below(random, 5),
     );
     for (const end = world.now + duration; world.now < end; ) {
-      world.pass(between(random, 50, 6000));
+      world.pass(randomBetween(random, 50, 6000));
       const act = kinds[below(random, kinds.length)];
       const running = world.hosts.filter((host) => host.up && !host.leaving);
       const host = running[below(random, running.length)];
@@ -113,7 +113,10 @@ class Swarm {
   }
 
   #pause(host: GossipHost, lossy: boolean): void {
-    this.#world.pause(host, this.#chance(700) ? between(this.#random, 50, 3000) : between(this.#random, 3000, 30_000));
+    this.#world.pause(
+      host,
+      this.#chance(700) ? randomBetween(this.#random, 50, 3000) : randomBetween(this.#random, 3000, 30_000),
+    );
     if (lossy) host.troubledAt = Number.POSITIVE_INFINITY;
   }
 
@@ -121,7 +124,7 @@ class Swarm {
     const world = this.#world;
     world.crash(host);
     if (this.#chance(300)) return;
-    world.at(between(this.#random, 100, 40_000), () => {
+    world.at(randomBetween(this.#random, 100, 40_000), () => {
       if (host.up) return;
       world.restart(host);
       this.#join(host);
@@ -137,7 +140,7 @@ class Swarm {
     for (const other of world.hosts) other.troubledAt = Number.POSITIVE_INFINITY;
     world.marks.add(world.now, "cut", host.number, side.size);
     world.network.cut = (from, to) => (side.has(from) && !side.has(to)) || (!oneWay && side.has(to) && !side.has(from));
-    world.pass(between(this.#random, 1000, 20_000));
+    world.pass(randomBetween(this.#random, 1000, 20_000));
     world.network.cut = () => false;
     world.marks.add(world.now, "heal", 0, 0);
     for (const other of world.hosts)

@@ -5,7 +5,7 @@
  */
 import type { Command, CommandResult, KvOp, TxnOp } from "../../../core/catalog/model/commands.ts";
 import type { KvRecord } from "../../../core/catalog/model/records.ts";
-import { below, between, type Random } from "../../../core/ports/random.ts";
+import { below, randomBetween, type Random } from "../../../core/ports/random.ts";
 import { emptyBytes, text, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { LogIndex, Millis, NodeId } from "../../../core/types/ids.ts";
@@ -207,7 +207,7 @@ export class Client {
       act();
     };
     const again = (): void => {
-      group.at(between(this.random, retryMin, retryMax), () => {
+      group.at(randomBetween(this.random, retryMin, retryMax), () => {
         if (group.now - since < operationTimeout || this.retriesForever) this.#attempt(request, since, done);
         else done({ kind: "refused" });
       });

@@ -6,7 +6,7 @@
  * Each part has its own generator of random numbers. So an additional draw in one part does not
  * change the history of the others.
  */
-import { below, between, type Random, shuffle } from "../../../core/ports/random.ts";
+import { below, randomBetween, type Random, shuffle } from "../../../core/ports/random.ts";
 import { type Configuration, entryConfiguration, type MembershipChange, type RaftMessage } from "../../../core/raft/messages.ts";
 import { decodeConfiguration } from "../../../core/raft/membership.ts";
 import { majority } from "../../../core/raft/quorum.ts";
@@ -185,7 +185,7 @@ export class Group implements Surroundings {
     }
     const server = this.#byId.get(id);
     const isolate = below(random, 2) === 0;
-    server?.plan(between(random, 0, this.faults.strikeWithin), () => {
+    server?.plan(randomBetween(random, 0, this.faults.strikeWithin), () => {
       if (this.#survivors !== undefined) return;
       if (isolate) this.#isolate(server, random);
       else this.#crash(server, random);
@@ -209,7 +209,7 @@ export class Group implements Surroundings {
       server.id,
       this.servers.map((other) => other.id),
     );
-    this.at(between(random, 20, 600), () => this.#links.join(server.id));
+    this.at(randomBetween(random, 20, 600), () => this.#links.join(server.id));
   }
 
   isHurt(id: NodeId): boolean {
@@ -317,12 +317,12 @@ export class Group implements Surroundings {
       // Its connections are refused now. The others may notice that before a timeout.
       for (const peer of this.servers) {
         if (!peer.up) continue;
-        peer.plan(between(random, 1, 20), () => {
+        peer.plan(randomBetween(random, 1, 20), () => {
           if (!victim.up) peer.deliver(() => peer.replica?.driver.feed({ kind: "peerGone", peer: victim.id }));
         });
       }
     }
-    this.at(between(random, 1, this.faults.downMax), () => {
+    this.at(randomBetween(random, 1, this.faults.downMax), () => {
       if (!victim.up && victim.life === life) victim.start();
     });
   }
@@ -335,7 +335,7 @@ export class Group implements Surroundings {
     // If the wall clock was set back just now, no clock could show that the machine slept.
     const clocksTell = this.#now - victim.jumpedAt > this.faults.timing.lease;
     victim.pause(below(random, 1000) < this.faults.sleep && clocksTell);
-    this.at(between(random, 1, this.faults.pauseMax), () => {
+    this.at(randomBetween(random, 1, this.faults.pauseMax), () => {
       if (victim.life === life) victim.resume();
     });
   }
@@ -359,7 +359,7 @@ export class Group implements Surroundings {
     server.disk.full = true;
     this.trace.mark(this.#now, happened.diskFull, server.number, 0, 0);
     this.trace.trace(this.#now, server.id, server.machine, "its disk is full");
-    this.at(between(random, 1, this.faults.fullMax), () => {
+    this.at(randomBetween(random, 1, this.faults.fullMax), () => {
       server.disk.full = false;
       this.trace.mark(this.#now, happened.diskFree, server.number, 0, 0);
       this.trace.trace(this.#now, server.id, server.machine, "its disk has room again");
@@ -379,7 +379,7 @@ export class Group implements Surroundings {
     this.trace.trace(this.#now, server.id, server.machine, `its disk is hurt: ${damage}`);
     // A server learns of the damage only when it restarts.
     if (below(random, 2) === 0)
-      server.plan(between(random, 0, below(random, 2) === 0 ? 5 : 400), () => this.#crash(server, random));
+      server.plan(randomBetween(random, 0, below(random, 2) === 0 ? 5 : 400), () => this.#crash(server, random));
   }
 
   #changeMembers(random: Random): void {
@@ -425,9 +425,9 @@ export class Group implements Surroundings {
     const again = (): void => {
       if (this.#survivors !== undefined) return;
       act(random);
-      this.at(between(random, 0, 2 * mean), again);
+      this.at(randomBetween(random, 0, 2 * mean), again);
     };
-    this.at(between(random, 0, 2 * mean), again);
+    this.at(randomBetween(random, 0, 2 * mean), again);
   }
 }
 

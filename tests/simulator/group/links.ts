@@ -1,5 +1,5 @@
 /** The links between the servers of a simulated group. They lose, delay and duplicate messages. */
-import { below, between, type Random } from "../../../core/ports/random.ts";
+import { below, randomBetween, type Random } from "../../../core/ports/random.ts";
 import type { RaftMessage } from "../../../core/raft/messages.ts";
 import type { Millis, NodeId } from "../../../core/types/ids.ts";
 import type { Faults, Pace } from "./faults.ts";
@@ -85,6 +85,6 @@ export class Links {
   }
 
   #delay(): Millis {
-    return between(this.#random, this.#delayMin, this.#delayMax);
+    return randomBetween(this.#random, this.#delayMin, this.#delayMax);
   }
 }

@@ -18,7 +18,7 @@ import type { KvRecord } from "../../../core/catalog/model/records.ts";
 import type { AgentConfig } from "../../../core/config/config.ts";
 import { decode, encode } from "../../../core/codec/cbor.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
-import { between, type Random } from "../../../core/ports/random.ts";
+import { randomBetween, type Random } from "../../../core/ports/random.ts";
 import type { LogEntry, SnapshotMeta } from "../../../core/ports/storage.ts";
 import { type Logger, noMetrics } from "../../../core/ports/telemetry.ts";
 import { type LeaderEvent, loadRaft, RaftDriver } from "../../../core/raft/driver.ts";
@@ -395,7 +395,7 @@ export class Replica {
   #whileOthersWork(pauseMax: Millis): Promise<void> {
     const { clock, group, id } = this.#options;
     return new Promise((resolve) => {
-      clock.after(between(this.#random, 0, group.healed(id) ? 1 : pauseMax), resolve);
+      clock.after(randomBetween(this.#random, 0, group.healed(id) ? 1 : pauseMax), resolve);
     });
   }
 

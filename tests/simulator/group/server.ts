@@ -9,7 +9,7 @@
  */
 import type { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Clock, Timer } from "../../../core/ports/clock.ts";
-import { below, between, type Random } from "../../../core/ports/random.ts";
+import { below, randomBetween, type Random } from "../../../core/ports/random.ts";
 import type { Configuration, RaftMessage } from "../../../core/raft/messages.ts";
 import type { RaftMachine } from "../../../core/raft/raft.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
@@ -73,7 +73,7 @@ export class GroupServer implements Machine {
     // Later, because a crash here would be overtaken by the rest of this step.
     this.disk.onSegment = () => void this.plan(0, () => group.delicate(id, "new segment"));
     const spread = group.faults.clockSpread;
-    this.rate = between(random.fork("clock"), 1 - spread, 1 + spread);
+    this.rate = randomBetween(random.fork("clock"), 1 - spread, 1 + spread);
     this.#bootstrap = bootstrap;
   }
 
@@ -246,7 +246,7 @@ export class GroupServer implements Machine {
 
   #late(): Millis {
     const { latenessMax } = this.#group.faults;
-    return latenessMax === 0 || this.#group.healed(this.id) ? 0 : between(this.#lateness, 0, latenessMax);
+    return latenessMax === 0 || this.#group.healed(this.id) ? 0 : randomBetween(this.#lateness, 0, latenessMax);
   }
 
   #onFatal(error: unknown): void {

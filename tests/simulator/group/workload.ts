@@ -5,7 +5,7 @@
  * and keys are few, so that operations meet.
  */
 import type { RegisterCommand } from "../../../core/catalog/model/commands.ts";
-import { below, between, type Random } from "../../../core/ports/random.ts";
+import { below, randomBetween, type Random } from "../../../core/ports/random.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import {
   type Client,
@@ -65,7 +65,7 @@ export class DrawnWorkload {
 
   /** Before the next operation. */
   get pause(): Millis {
-    return between(this.#random, 0, below(this.#random, 4) === 0 ? 80 : 8);
+    return randomBetween(this.#random, 0, below(this.#random, 4) === 0 ? 80 : 8);
   }
 
   next(done: () => void): void {

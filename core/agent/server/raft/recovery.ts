@@ -21,7 +21,7 @@ import {
   recoveryTerm,
 } from "../../../raft/recovery.ts";
 import { text, utf8 } from "../../../types/bytes.ts";
-import { AgentError, failedWith, messageOf } from "../../../types/errors.ts";
+import { AgentError, hasErrorCode, messageOf } from "../../../types/errors.ts";
 import { parsePeers } from "./peers-file.ts";
 
 export const peersName = "raft/peers.json";
@@ -108,7 +108,7 @@ export async function recover(options: RecoveryOptions, held: StoredState): Prom
  * it, and it would serve its history again, or accept a snapshot of the other one. Never rejects.
  */
 export async function recordConflict({ files, logger }: RecoveryOptions, error: unknown): Promise<void> {
-  if (!failedWith(error, "log-conflict")) return;
+  if (!hasErrorCode(error, "log-conflict")) return;
   await files.put(conflictName, utf8(`${messageOf(error)}\n`)).catch((cause: unknown) => {
     logger.log("error", "failed to record the conflict; copy the data directory before this server restarts", {
       error: messageOf(cause),

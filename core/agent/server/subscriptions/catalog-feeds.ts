@@ -7,13 +7,13 @@
 import type { Catalog } from "../../../catalog/catalog.ts";
 import type { Effect } from "../../../catalog/model/changes.ts";
 import type { ServiceRecord } from "../../../catalog/model/records.ts";
-import { foldedKey } from "../../../catalog/tables/table.ts";
+import { caseInsensitiveKey } from "../../../catalog/tables/table.ts";
 import { connectName } from "../../../catalog/tables/tables.ts";
 import type { Subscription, Unwatch } from "../../../catalog/tables/watch.ts";
 import { queryOf, type Subject } from "../../../endpoints/subscribe.ts";
 import type { SharedTurns } from "../../../time/turns.ts";
 import type { LogIndex } from "../../../types/ids.ts";
-import { sameData } from "../../../types/same.ts";
+import { deepEqual } from "../../../types/same.ts";
 import { type Feed, keyOf, replaced } from "./feed.ts";
 
 /** Names of an instance, and the index of the command that has touched it, if one has. */
@@ -50,7 +50,7 @@ export class CatalogFeeds {
       untold = this.#catalog.watches.follow(["whole-state", ...(gateways?.wakes ?? [])]);
       const linked = gateways?.entries.map(({ entry }) => routeOf("name", entry.Name)) ?? [];
       const routes = [routeOf(subject.isMesh ? "mesh" : "name", subject.service), ...linked];
-      if (sameData(routes, source.routes)) return;
+      if (deepEqual(routes, source.routes)) return;
       this.#route(source, routes);
       source.readAll(subject);
     };
@@ -162,7 +162,7 @@ class Source {
 
 /** A name under which feeds find instances: their own, or the one that they have in the mesh. */
 function routeOf(kind: "name" | "mesh", name: string): string {
-  return foldedKey(kind, name);
+  return caseInsensitiveKey(kind, name);
 }
 
 function routesOf(service: ServiceRecord): readonly string[] {

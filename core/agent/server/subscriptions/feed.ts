@@ -6,7 +6,7 @@
  *                   └─► update ─► update ─► …     kept only while a subscriber is behind
  */
 import type { CheckedInstance } from "../../../catalog/model/records.ts";
-import { foldedKey } from "../../../catalog/tables/table.ts";
+import { caseInsensitiveKey } from "../../../catalog/tables/table.ts";
 import type { Ending, InstanceName } from "../../../endpoints/subscribe.ts";
 import { CancelSource } from "../../../time/cancel-source.ts";
 import { type Bytes, equalBytes } from "../../../types/bytes.ts";
@@ -106,7 +106,7 @@ export class Feed {
 }
 
 export function keyOf({ node, id }: { readonly node: string; readonly id: string }): string {
-  return foldedKey(node, id);
+  return caseInsensitiveKey(node, id);
 }
 
 /** The highest index of some changes, but at least `min`. */

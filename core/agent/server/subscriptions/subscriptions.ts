@@ -9,7 +9,7 @@
 import type { Caller } from "../../../acl/acl.ts";
 import type { AclApi } from "../../../api/acl.ts";
 import type { Catalog } from "../../../catalog/catalog.ts";
-import { foldedKey } from "../../../catalog/tables/table.ts";
+import { caseInsensitiveKey } from "../../../catalog/tables/table.ts";
 import type { Ending, Subject } from "../../../endpoints/subscribe.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import { SharedTurns } from "../../../time/turns.ts";
@@ -72,7 +72,7 @@ export class Subscriptions {
 
   /** Finds a feed, or starts one. It ends with its last subscriber. */
   #feed({ service, isMesh }: Subject, origin: readonly string[], fill: (feed: Feed) => void): Feed {
-    const key = JSON.stringify([foldedKey(service), isMesh, ...origin]);
+    const key = JSON.stringify([caseInsensitiveKey(service), isMesh, ...origin]);
     const known = this.#feeds.get(key);
     if (known !== undefined) return known;
     const feed = new Feed(this.#options.encoding);

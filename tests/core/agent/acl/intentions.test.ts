@@ -5,7 +5,7 @@ import { Fields } from "../../../../core/codec/fields.ts";
 import { decode, encode } from "../../../../core/codec/msgpack.ts";
 import { decidingFor, endOf } from "../../../../core/connect/intentions.ts";
 import { decodeIntention, encodeIntention } from "../../../../core/endpoints/wire/intention.ts";
-import { sameData } from "../../../../core/types/same.ts";
+import { deepEqual } from "../../../../core/types/same.ts";
 import { intentionsPerDestinationMax } from "../../../../core/types/work-limits.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { putIntention } from "../../../support/routing-records.ts";
@@ -129,7 +129,7 @@ describe("intentions", () => {
       hash: "AQID",
       created: 1_800_000_000_123,
     };
-    assert.ok(sameData(decodeIntention(new Fields(decode(encode(encodeIntention(sent))))), sent));
+    assert.ok(deepEqual(decodeIntention(new Fields(decode(encode(encodeIntention(sent))))), sent));
   });
 
   it("are copied with new denials first, and old denials last", () => {

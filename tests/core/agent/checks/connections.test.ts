@@ -1,7 +1,7 @@
 /** UDP checks, and checks of services of the operating system. */
 import { runUdp } from "../../../../core/agent/checks/connections.ts";
 import { runOsService } from "../../../../core/agent/checks/os-service.ts";
-import type { Command, CommandResult } from "../../../../core/ports/mod.ts";
+import type { ProcessCommand, ProcessResult } from "../../../../core/ports/mod.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
@@ -41,9 +41,9 @@ describe("a check of a service of the operating system", () => {
   ];
   for (const [shown, code, said] of trials)
     it(`says "${said}"`, async () => {
-      const commands: Command[] = [];
+      const commands: ProcessCommand[] = [];
       const processes = {
-        run: async (command: Command): Promise<CommandResult> => {
+        run: async (command: ProcessCommand): Promise<ProcessResult> => {
           commands.push(command);
           return { kind: "exited", code, output: utf8(shown), outputBytesTotal: shown.length };
         },

@@ -3,7 +3,7 @@ import { ChecksDriver } from "../../../../core/agent/checks/driver.ts";
 import type { CheckFields } from "../../../../core/catalog/model/records.ts";
 import type { CheckDefinition } from "../../../../core/definitions/definitions.ts";
 import type { LocalCheck, LocalService } from "../../../../core/api/local.ts";
-import type { Command, CommandResult, HttpClientRequest, HttpClientResponse, Logger } from "../../../../core/ports/mod.ts";
+import type { ProcessCommand, ProcessResult, HttpClientRequest, HttpClientResponse, Logger } from "../../../../core/ports/mod.ts";
 import type { ByteStream } from "../../../../core/ports/streams.ts";
 import { type Bytes, utf8 } from "../../../../core/types/bytes.ts";
 import type { Cancel } from "../../../../core/types/cancel.ts";
@@ -21,11 +21,11 @@ class Bench {
   readonly logged: string[] = [];
   readonly followed = new Set<Parameters<FollowNode>>();
   readonly requests: HttpClientRequest[] = [];
-  readonly commands: Command[] = [];
+  readonly commands: ProcessCommand[] = [];
   readonly dialled: string[] = [];
   readonly local = { checks: new Map<string, LocalCheck>(), services: new Map<string, LocalService>(), version: 0 };
   http: (request: HttpClientRequest) => Promise<HttpClientResponse> = async () => response(200, "OK", "fine");
-  script: (command: Command, cancel: Cancel | undefined) => Promise<CommandResult> = async () => exited(0, "hi\n");
+  script: (command: ProcessCommand, cancel: Cancel | undefined) => Promise<ProcessResult> = async () => exited(0, "hi\n");
   dial: () => Promise<ByteStream> = async () => ({ abort: () => {} }) as unknown as ByteStream;
   outputMax = 4096;
   readonly runner: ChecksDriver;
@@ -107,7 +107,7 @@ function response(status: number, statusText: string, body: string): HttpClientR
   return { status, statusText, headers: {}, body: utf8(body), truncated: false };
 }
 
-function exited(code: number, output: string | Bytes, total?: number): CommandResult {
+function exited(code: number, output: string | Bytes, total?: number): ProcessResult {
   const bytes = typeof output === "string" ? utf8(output) : output;
   return { kind: "exited", code, output: bytes, outputBytesTotal: total ?? bytes.length };
 }
@@ -227,7 +227,7 @@ describe("a script check", () => {
 
   it("that cannot be killed is critical meanwhile, and not started again before it has ended", async () => {
     const bench = new Bench();
-    let end = (_result: CommandResult): void => {};
+    let end = (_result: ProcessResult): void => {};
     bench.script = () =>
       new Promise((resolve) => {
         end = resolve;

@@ -7,7 +7,7 @@ import { ChecksDriver, type ChecksDriverOptions } from "../../../../core/agent/c
 import { confirmingRemoval } from "../../../../core/api/local-access.ts";
 import { unknownId } from "../../../../core/api/local.ts";
 import { noMetrics } from "../../../../core/ports/telemetry.ts";
-import { failedWith } from "../../../../core/types/errors.ts";
+import { hasErrorCode } from "../../../../core/types/errors.ts";
 import { LocalState } from "../../../../core/agent/local/local.ts";
 import { createPersisted } from "../../../../core/agent/local/persisted.ts";
 import { Registrations } from "../../../../core/agent/local/registrations.ts";
@@ -47,7 +47,7 @@ function deregisterKnown(local: Registrations, kind: "service" | "check", id: st
   };
   const deregister = () => (kind === "service" ? local.deregisterService(id, permit) : local.deregisterCheck(id, permit));
   return confirmingRemoval({ local, config }, { kind, id }, deregister).catch((error: unknown) => {
-    if (!failedWith(error, "not-found")) throw error;
+    if (!hasErrorCode(error, "not-found")) throw error;
   });
 }
 
