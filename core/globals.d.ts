@@ -13,3 +13,7 @@ declare class URL {
   readonly hostname: string;
   readonly href: string;
 }
+// Only a type: core names it in the interface of plugins, and cannot create one.
+interface AbortSignal {
+  readonly aborted: boolean;
+}

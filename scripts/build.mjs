@@ -40,7 +40,7 @@ await build({
   entryPoints: {
     web,
     edge,
-    ...Object.fromEntries(["plugin", "plugins", "http", "server"].map((name) => [`web-${name}`, sharing[name]])),
+    ...Object.fromEntries(["plugin", "features", "http", "server"].map((name) => [`web-${name}`, sharing[name]])),
   },
   outdir: "dist.new",
   platform: "browser",
@@ -49,7 +49,7 @@ await build({
   minify: true,
 });
 const portable = { ...common, outdir: "dist.new", platform: "neutral", splitting: false, banner: {} };
-await build({ ...portable, entryPoints: { rendezvous } });
+await build({ ...portable, entryPoints: { rendezvous: "plugins/auto-join/rendezvous/extension.ts" } });
 await build({
   ...portable,
   entryPoints: { client: "adapters/client/client.ts", fetch: "adapters/client/fetch/fetch.ts" },
@@ -59,7 +59,7 @@ const { metafile } = await build({
   ...common,
   metafile: true,
   // Where there are sockets, the client also has `connect` and `serve`, and `fetch` has mutual TLS.
-  entryPoints: { ...sharing, "client-mesh": client, "fetch-mesh": fetch },
+  entryPoints: { ...sharing, "client-mesh": client, "fetch-mesh": fetch, "rendezvous-disk": rendezvous },
   outdir: "dist.new",
   chunkNames: "chunks/[name]-[hash]",
   minifySyntax: true,

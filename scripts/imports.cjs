@@ -1,9 +1,14 @@
 // Rules for dependency-cruiser about the direction of imports (see ARCHITECTURE.md).
 const rule = (name, from, to) => ({ name, severity: "error", from, to });
 
-const { layers, optional } = require("./layers.cjs");
+const { layers, optional, publicOnly } = require("./layers.cjs");
 
 const inOptional = `^plugins/(${optional.join("|")})/`;
+const publicInterface = "^core/plugin/mod[.]ts$|^(core/agent|plugins/http)/extension[.]ts$";
+const libraries = "^(?!core/|plugins/|adapters/)";
+/** The files of auto-join that call providers, and the rendezvous server. */
+const notOfProviders = "(?:(?:plugin|source|options|built-in)[.]ts|rendezvous/(?!client[.]ts))";
+const ofProviders = `^plugins/auto-join/(?!${notOfProviders})`;
 
 const rows = Object.values(layers).flat();
 const pattern = (part) =>
@@ -57,23 +62,34 @@ module.exports = {
     ),
     rule("only the browser runs the page", { pathNot: page }, { path: page }),
     rule("plugins never see runtimes", { path: "^plugins/" }, { path: "^adapters/" }),
-    rule("plugins meet at extensions", { path: "^plugins/([^/]+)/" }, { path: "^plugins/(?!$1/)(?!.*/extension\\.ts$)" }),
+    rule(
+      "plugins meet at extensions",
+      { path: "^plugins/([^/]+)/" },
+      { path: "^plugins/(?!$1/)(?!.*/(?:extension|internal)\\.ts$)" },
+    ),
     rule(
       "plugins see no internals",
       { path: "^plugins/" },
       {
         path: "^core/",
         pathNot:
-          "^core/(agent/extension[.]ts|acl|api|plugin|catalog|config|connect|definitions|go|hcl|codec|dns|ports|types|time|archive/(format|tar|verify)\\.ts|version\\.ts)",
+          "^core/(agent/extension[.]ts|agent/internal[.]ts|acl|api|plugin|catalog|config|connect|definitions|go|hcl|codec|dns|ports|types|time|archive/(format|tar|verify)\\.ts|version\\.ts)",
       },
     ),
     rule(
       "these plugins use only the public interface",
+      { path: `^plugins/(${publicOnly.join("|")})/` },
+      { pathNot: `^plugins/$1/|${publicInterface}|${libraries}` },
+    ),
+    rule(
+      "auto-join providers use only the public interface",
+      { path: ofProviders },
+      { pathNot: `${ofProviders}|${publicInterface}|${libraries}` },
+    ),
+    rule(
+      "optional plugins reach internals only through internal.ts",
       { path: inOptional },
-      {
-        pathNot:
-          "^plugins/$1/|^core/plugin/mod[.]ts$|^(core/agent|plugins/http)/extension[.]ts$|node_modules/|^(jose|@bufbuild)/",
-      },
+      { pathNot: `^plugins/$1/|${publicInterface}|^(core/agent|plugins/http)/internal[.]ts$|${libraries}` },
     ),
     rule(
       "only the presets import an optional plugin",

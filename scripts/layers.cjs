@@ -4,19 +4,11 @@
 // subfolders, a single file, or a plugin with all its subfolders. It may import only from itself
 // and from earlier rows, so there are no cycles between parts. A new folder needs an entry here.
 
-/** These plugins can be deleted, and use only the public interface. */
-const optional = [
-  "acl",
-  "connect",
-  "prepared-queries",
-  "join-codes",
-  "repair",
-  "follow",
-  "grpc",
-  "exec",
-  "telemetry",
-  "snapshot-schedule",
-];
+/** Parts of the server that can be deleted. They may import the two files internal.ts. */
+const builtInFeatures = ["acl", "connect", "prepared-queries", "join-codes", "repair", "grpc"];
+/** These plugins can be deleted, too, and use only the public interface. */
+const publicOnly = ["follow", "exec", "telemetry", "snapshot-schedule"];
+const optional = [...builtInFeatures, ...publicOnly];
 
 const layers = {
   base: [
@@ -76,4 +68,4 @@ const layers = {
   ],
 };
 
-module.exports = { layers, optional };
+module.exports = { layers, optional, publicOnly };

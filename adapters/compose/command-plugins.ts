@@ -3,7 +3,7 @@ import type { PluginEntry } from "../../core/config/plugins.ts";
 import { createHooks } from "../../core/plugin/hooks.ts";
 import type { Logger, Runtime } from "../../core/ports/mod.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
-import { type DiscoveryProvider, discoveryProviders } from "../../plugins/auto-join/extension.ts";
+import { type DiscoveryProvider, discoveryProviders } from "../../core/plugin/discovery.ts";
 import type { LoadedPlugin } from "./loading/loading.ts";
 import { full } from "./presets.ts";
 

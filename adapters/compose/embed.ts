@@ -22,7 +22,7 @@ import { type Address, type Clock, formatAddress, type Host, type Runtime } from
 import { withTimeout } from "../../core/time/with-timeout.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import type { DiscoveryProvider } from "../../plugins/auto-join/extension.ts";
+import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
 import { type CapturedHttp, captureHttp } from "../shared/capture-http.ts";
 import type { RootLogger } from "../shared/logger.ts";
 import { Composition } from "./container.ts";

@@ -1,5 +1,5 @@
 /**
- * `proconsul/plugins`: the optional features that run on every runtime. `createAgent` and
+ * `proconsul/features`: the optional features that run on every runtime. `createAgent` and
  * `consul agent` have all of them. At the edge, import those that you need (docs/guides/edge.md).
  */
 import type { AnyPlugin } from "../../core/plugin/host.ts";

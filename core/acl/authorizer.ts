@@ -31,6 +31,7 @@ export function comparedName(resource: Resource, name: string): string {
 /** Only keys have "list", and "write-prefix": to write every key that begins with the name. */
 export type Action = "read" | "list" | "write" | "write-prefix";
 
+/** An action that ACLs may allow, such as `{ resource: "key", action: "read", name: "a/b" }`. */
 export interface Permission {
   readonly resource: Resource;
   readonly action: Action;

@@ -16,6 +16,7 @@
  *   acl/                  ACL enforcement
  *   cache/, events/       the agent cache, and user events
  *   extension.ts          `proconsul/server`, for plugins that extend a server
+ *   internal.ts           the internals that built-in features use
  *
  * The agent never looks for a runtime. Every port is a constructor argument, so the simulator runs
  * this same file.

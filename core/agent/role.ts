@@ -113,7 +113,7 @@ export function authorizedOperations(agent: Admitter, { autopilot, snapshots, ke
       save: async (where) => snapshots.save(await authorizeRequest(agent, where, archive)),
       restore: async (file, where = {}) => snapshots.restore(file, await authorizeRequest(agent, where, archive)),
     },
-    // These act in this datacenter, so `admit` gets the token alone, whatever else the caller gave.
+    // These act in this datacenter, so only the token is passed on, whatever else the caller gave.
     keyring: keyring && {
       run: async ({ token = "", ...request }) =>
         keyring.run({ ...request, ...(await authorizeRequest(agent, { token }, useKeyring(request.operation))) }),

@@ -51,6 +51,7 @@ export async function whilePermissionsLast(
   }
 }
 
+/** The ACL tokens that the agent uses for its own requests, as `acl.tokens` configures them. */
 export interface AgentTokensApi {
   /**
    * The secret to use now; "" if there is none. "agent", "dns" and "registration" fall back to

@@ -28,6 +28,10 @@ import type { KeyringApi } from "./keyring.ts";
 import type { LocalApi } from "./local.ts";
 import type { StoreApi } from "./store.ts";
 
+/**
+ * The running agent. A server serves these calls from its own catalog, and a client agent sends
+ * them to a server. Failures are {@link AgentError}s.
+ */
 export interface AgentApi {
   /** The current configuration. A reload replaces the object. */
   readonly config: AgentConfig;
@@ -40,11 +44,13 @@ export interface AgentApi {
   addresses(listener: string): readonly ListenAddress[];
   readonly acl: AclApi;
   readonly tokens: AgentTokensApi;
+  /** @unstable */
   readonly tls: Pick<AgentTls, "serving">;
   readonly store: StoreApi & {
-    /** Counts any other call to the servers against `limits.rpc_rate`. */
+    /** @unstable Counts any other call to the servers against `limits.rpc_rate`. */
     counted<Result>(call: () => Promise<Result>): Promise<Result>;
   };
+  /** @unstable */
   readonly cache: CacheApi;
   readonly local: LocalApi;
   readonly cluster: ClusterApi;

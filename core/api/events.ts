@@ -16,6 +16,7 @@ export interface EventToFire {
   readonly tagFilter: string;
 }
 
+/** An event of `consul event`, as this agent has received or fired it. */
 export interface UserEvent extends EventToFire {
   /** A UUID. */
   readonly id: string;

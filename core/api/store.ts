@@ -69,6 +69,7 @@ export interface ReadMeta {
  */
 export const viewStalenessMax: Millis = 60_000;
 
+/** Reads and writes the replicated state, in this datacenter or in another one. */
 export interface StoreApi {
   /**
    * Evaluates a query once. Rejects with `no-leader`, with `no-datacenter`, or with `rejected` and
@@ -95,6 +96,7 @@ export interface StoreApi {
    * the same permissions get the same `Rendered`, which is made once per change. If `blocking` asks
    * for it, the read waits. All waiting reads of one key cost one evaluation per change, and each
    * of them costs a few hundred bytes.
+   * @unstable
    */
   readShared<Kind extends QueryKind, Rendered extends object>(
     request: SharedRead<Kind, Rendered>,
@@ -105,6 +107,7 @@ export interface StoreApi {
    * Returns what an earlier `readShared` with this key rendered, if it is still fresh and this
    * agent can answer by itself. Costs one lookup in a Map. HTTP and DNS answer most requests this
    * way.
+   * @unstable
    */
   sharedNow<Rendered extends object>(key: string, consistency: Consistency, token?: string): Shared<Rendered> | undefined;
 

@@ -5,9 +5,9 @@ import { Watches } from "../catalog/tables/watch.ts";
 import { inPieces } from "../codec/byte-transform.ts";
 import type { ByteSource } from "../codec/value-stream.ts";
 import type { Compression } from "../ports/compression.ts";
-import type { Clock, Crypto } from "../ports/mod.ts";
+import type { Clock, Crypto, Runtime } from "../ports/mod.ts";
 import { type Bytes, concat } from "../types/bytes.ts";
-import { rejected } from "../types/errors.ts";
+import { messageOf, rejected } from "../types/errors.ts";
 import { laterEntryOf } from "./consul-entries.ts";
 import type { Row } from "./consul-records.ts";
 import { type ArchiveMeta, decompressed, readArchive, stateBytesMax, writeArchive } from "./format.ts";
@@ -44,6 +44,21 @@ export async function verifyArchive(crypto: Crypto, archive: ArchiveSource): Pro
     return found;
   });
   return { meta, ...result };
+}
+
+/**
+ * Verifies the checksums and the structure of a file of `consul snapshot save`, and never rejects.
+ * `error` says why a restore would refuse the file. `meta` is undefined if the file is corrupt.
+ */
+export async function verifySnapshotFile(
+  { crypto, compression }: Pick<Runtime, "crypto" | "compression">,
+  file: Bytes,
+): Promise<{ readonly meta: ArchiveMeta | undefined; readonly error: string | undefined }> {
+  if (compression === undefined) return { meta: undefined, error: "this runtime cannot decompress it" };
+  return verifyArchive(crypto, archiveIn(file, compression)).then(
+    ({ meta, refusal }) => ({ meta, error: refusal === undefined ? undefined : messageOf(refusal) }),
+    (error: unknown) => ({ meta: undefined, error: messageOf(error) }),
+  );
 }
 
 /**

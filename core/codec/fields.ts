@@ -8,7 +8,10 @@ import { isUint64 } from "../types/ids.ts";
 
 const nothing: ValueMap = new Map();
 
-/** Every method throws `Malformed` when the field has another type than the method's. */
+/**
+ * Reads the fields of an RPC request or reply by name. A missing field has Go's zero value. Every
+ * method throws `Malformed` when the field has another type than the method's.
+ */
 export class Fields {
   readonly #map: ValueMap;
 

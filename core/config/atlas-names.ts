@@ -1,6 +1,9 @@
 /** The names on which agents, commands and the rendezvous server must agree. */
 
-/** "me/infrastructure". Both parts can stand in the path of a URL as they are. */
+/**
+ * Matches the name of a cluster at a rendezvous server, such as "me/infrastructure". Both parts can
+ * stand in the path of a URL as they are.
+ */
 export const infrastructureNamePattern = /^\w[\w.-]{0,63}\/\w[\w.-]{0,63}$/;
 
 /**

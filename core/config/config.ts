@@ -17,6 +17,7 @@ import type { StringMap } from "../types/json.ts";
 import type { Millis } from "../types/ids.ts";
 import type { CheckDefinition, ServiceDefinition } from "../definitions/definitions.ts";
 
+/** The agent's validated configuration, with all defaults. Durations are in milliseconds. */
 export interface AgentConfig {
   readonly devMode: boolean;
   readonly server: boolean;

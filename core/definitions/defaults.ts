@@ -60,10 +60,15 @@ const emptyService: ServiceDefinition = {
   sidecar: undefined,
 };
 
+/**
+ * Completes a check for `agent.local` with defaults, and validates nothing. Durations are in
+ * milliseconds.
+ */
 export function checkDefinition(fields: Partial<CheckDefinition>): CheckDefinition {
   return { ...emptyCheck, ...fields };
 }
 
+/** Completes a service for `agent.local` with defaults, and validates nothing. */
 export function serviceDefinition(fields: Partial<ServiceDefinition>): ServiceDefinition {
   return { ...emptyService, ...fields };
 }

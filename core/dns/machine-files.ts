@@ -21,7 +21,7 @@ export interface ResolverSettings {
   readonly rotate: boolean;
 }
 
-export const dnsPort = 53;
+const dnsPort = 53;
 const serversMax = 3;
 
 export function parseHosts(text: string): Hosts {
@@ -103,7 +103,7 @@ export function candidates(name: string, { search, dotsMin }: ResolverSettings):
   return name.split(".").length > dotsMin ? [name, ...behind] : [...behind, name];
 }
 
-/** In lower case, without the dot at the end. */
+/** Returns a DNS name in lower case, without the dot at its end. */
 export function canonicalDnsName(name: string): string {
   return name.toLowerCase().replace(/\.$/, "");
 }

@@ -57,6 +57,10 @@ interface Lookup {
   readonly found: Promise<readonly string[]>;
 }
 
+/**
+ * Resolves host names and SRV records, by the machine's hosts file and DNS servers unless the
+ * options name other servers. A failed lookup rejects with an {@link AgentError}.
+ */
 export class DnsResolver {
   readonly #dependencies: DnsResolverOptions;
   readonly #hosts: MachineFile<Hosts>;

@@ -5,6 +5,7 @@ export const headerBytes = 12;
 export const labelBytesMax = 63;
 export const nameBytesMax = 255;
 
+/** The numbers of DNS record types, for {@link encodeDnsQuery}. */
 export const dnsRecordTypes = { A: 1, PTR: 12, TXT: 16, AAAA: 28, SRV: 33, ANY: 255 } as const;
 
 /** 16 bits in network order. Bytes beyond the end of the message count as 0. */

@@ -6,7 +6,7 @@ import { formatIp } from "../go/ip.ts";
 import { type Bytes, text } from "../types/bytes.ts";
 import { headerBytes, labelBytesMax, nameBytesMax, dnsRecordTypes, word } from "./packets.ts";
 
-/** Names are in lower case, without the dot at the end. */
+/** A decoded DNS packet. Names are in lower case, without the dot at the end. */
 export interface DnsMessage {
   readonly id: number;
   readonly isResponse: boolean;
@@ -16,6 +16,7 @@ export interface DnsMessage {
   readonly extras: readonly DecodedDnsRecord[];
 }
 
+/** A resource record of a {@link DnsMessage}. `kind` tells which data it has. */
 export type DecodedDnsRecord = RecordData & { readonly name: string; readonly ttlSeconds: number };
 
 type RecordData =
@@ -31,7 +32,10 @@ const namePartsMax = 128;
 const questionsMax = 256;
 const recordsMax = 2048;
 
-/** Never throws. Leaves out records of other types, and stops where the message is malformed. */
+/**
+ * Decodes a DNS packet, and never throws. Leaves out records of unknown types, and stops where the
+ * message is malformed.
+ */
 export function decodeDnsMessage(bytes: Bytes): DnsMessage {
   const questions: DnsMessage["questions"][number][] = [];
   const answers: DecodedDnsRecord[] = [];

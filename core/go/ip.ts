@@ -27,9 +27,8 @@ export function isLoopback(host: string): boolean {
 }
 
 /**
- * The address that a socket takes `host` for without asking a resolver. Differs from
- * {@link parseIp} where sockets do: a zone is allowed (and left out here), and leading zeros are
- * refused, because resolvers read "010" as 8.
+ * Parses an IP literal as a socket does, into 4 or 16 bytes. Returns undefined for anything else. A
+ * zone is allowed and left out. Leading zeros are refused, because resolvers read "010" as 8.
  */
 export function parseSocketIp(host: string): Bytes | undefined {
   const [bare, zone] = host.split("%", 2) as [string, string | undefined];

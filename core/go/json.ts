@@ -60,7 +60,10 @@ export function parseJson(text: string, options: JsonOptions = { extent: "docume
   return parse(text, options, "plain") as Json;
 }
 
-/** As {@link parseJson}, losing no digit of a whole number. */
+/**
+ * Parses JSON as Go does, but keeps every digit of large whole numbers. Throws an error with Go's
+ * message if the text is malformed.
+ */
 export function parseExactJson(text: string, options: JsonOptions = { extent: "document" }): ExactJson {
   return parse(text, options, "exact") as ExactJson;
 }

@@ -19,7 +19,10 @@ type Problem = "syntax" | "range";
 const trueTexts: ReadonlySet<string> = new Set(["1", "t", "T", "TRUE", "true", "True"]);
 const falseTexts: ReadonlySet<string> = new Set(["0", "f", "F", "FALSE", "false", "False"]);
 
-/** "yes" and "on" are no booleans. */
+/**
+ * Parses "true", "t", "1", "false", "f", "0" and their capitalized forms, as Go's
+ * `strconv.ParseBool` does. The result is invalid for other text, such as "yes".
+ */
 export function parseBool(text: string): Parsed<boolean> {
   if (trueTexts.has(text)) return { value: true };
   return falseTexts.has(text) ? { value: false } : strconvFailure("ParseBool", text, "syntax");

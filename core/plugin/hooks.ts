@@ -7,6 +7,7 @@ import type { AgentConfig } from "../config/config.ts";
 import type { Member } from "../api/cluster.ts";
 import type { UserEvent } from "../api/events.ts";
 
+/** The events of `PluginContext.hooks`, each with the type of the value that its listeners get. */
 export interface HookTypes {
   /**
    * All listeners are called. If one throws, the error is logged and the others are still called.
@@ -45,7 +46,9 @@ type Filter = HookTypes["filter"];
 export interface Hooks {
   onNotify<Name extends keyof Notify>(name: Name, listener: (event: Notify[Name]) => void): void;
   onFilter<Name extends keyof Filter>(name: Name, change: (value: Filter[Name]) => Filter[Name]): void;
+  /** @unstable */
   notify<Name extends keyof Notify>(name: Name, event: Notify[Name]): void;
+  /** @unstable */
   filter<Name extends keyof Filter>(name: Name, value: Filter[Name]): Filter[Name];
 }
 

@@ -14,78 +14,73 @@ export {
   metricSinks,
   type Plugin,
   type PluginContext,
-  repairApi,
-  type Schema,
 } from "./plugin.ts";
-export type { Hooks, HookTypes } from "./hooks.ts";
+export type { HookTypes } from "./hooks.ts";
 
-// The agent: its configuration, its store (the catalog), its services, the cluster, user events.
-export type * from "../api/agent.ts";
-export type * from "../api/archive.ts";
-export type * from "../api/autopilot.ts";
-export type { CacheMeta } from "../api/cache.ts";
-export type { ChangesOptions } from "../api/changes.ts";
-export type * from "../api/cluster.ts";
-export * from "../api/events.ts";
-export type * from "../api/keyring.ts";
-export type * from "../api/local.ts";
-export * from "../api/repair.ts";
-export * from "../api/store.ts";
+// Providers for auto-join.
+export {
+  type DiscoveryContext,
+  type DiscoveryKey,
+  type DiscoveryOptions,
+  type DiscoveryProvider,
+  discoveryProviders,
+} from "./discovery.ts";
+export { infrastructureNamePattern, parseRendezvousUrl } from "../config/atlas-names.ts";
+
+// The agent and its catalog.
+export type { AgentApi } from "../api/agent.ts";
 export type { AgentConfig } from "../config/config.ts";
-
-// Callers and their permissions.
-export type { Caller } from "../acl/acl.ts";
-export type { Authorizer, Permission } from "../acl/authorizer.ts";
-export { type AclApi, type AgentTokensApi, whilePermissionsLast } from "../api/acl.ts";
-
-// Queries, commands and records of the catalog.
-export type { Change, ChangeKind, ChangeSelection } from "../catalog/model/changes.ts";
-export type * from "../catalog/model/commands.ts";
-export type { Command, CommandResult } from "../catalog/model/commands.ts"; // not those of the port ProcessRunner
-export type * from "../catalog/model/queries.ts";
-export type * from "../catalog/model/records.ts";
-
-// Services and checks to register. Both functions fill in Consul's defaults.
+export type { AgentTokensApi } from "../api/acl.ts";
+export type { Permission } from "../acl/authorizer.ts";
+export { remoteExecEvent, type UserEvent } from "../api/events.ts";
+export type { StoreApi } from "../api/store.ts";
+export type { Query } from "../catalog/model/queries.ts";
+export type { TxnOp } from "../catalog/model/commands.ts";
+export type { Change } from "../catalog/model/changes.ts";
+export type { ServiceFields } from "../catalog/model/records.ts";
 export { checkDefinition, serviceDefinition } from "../definitions/defaults.ts";
-export type { CheckDefinition, ServiceDefinition } from "../definitions/definitions.ts";
 
-// The ports of the runtime: clock, random numbers, network, files, processes, logs, metrics.
-export type * from "../ports/mod.ts";
-export { below, randomBetween, formatAddress, shuffle, uuid } from "../ports/mod.ts";
-export type { Certificates, Credential, Names, Validity } from "../ports/certificates.ts";
-export { pause } from "../ports/clock.ts";
+// The ports of the runtime.
+export type { Capability, Runtime } from "../ports/mod.ts";
+export type { Clock, Timer } from "../ports/clock.ts";
+export { type Crypto, uuid } from "../ports/crypto.ts";
+export { randomBetween } from "../ports/random.ts";
+export type { Host, NetworkAddress } from "../ports/host.ts";
+export type { Logger, MetricLabels, MetricListener } from "../ports/telemetry.ts";
+export type { ByteStream, Streams } from "../ports/streams.ts";
+export type { Datagrams, DatagramSocket } from "../ports/datagrams.ts";
+export type { HttpClient, HttpClientRequest, HttpClientResponse } from "../ports/http.ts";
+export type { ProcessCommand, ProcessExit, ProcessResult, ProcessRunner } from "../ports/process-runner.ts";
 
-// Cancellation and timeouts.
+// Time, cancellation and long work.
+export type { EpochMillis, Millis } from "../types/ids.ts";
+export { type Cancel, cancelledError } from "../types/cancel.ts";
 export { abortWith, CancelSource } from "../time/cancel-source.ts";
+export { pause } from "../ports/clock.ts";
 export { withTimeout } from "../time/with-timeout.ts";
-export { type Cancel, cancelledError, unlessCancelled } from "../types/cancel.ts";
-
-// Long work in short turns, so that other requests do not wait for it.
-export { inTurns, piecesInTurns, SharedTurns, Turns } from "../time/turns.ts";
-export { collected, filtered, sorted, type Steps, visitAll } from "../types/steps.ts";
-
-// Limits on the work and the memory that callers may cause.
+export { mapConcurrently } from "../time/map-concurrently.ts";
 export { RateLimit } from "../time/rate-limit.ts";
-export { type Charge, TimeBudget, unauthenticatedShare } from "../time/unauthenticated.ts";
-export { BoundedMap } from "../types/bounded-map.ts";
-export { filterBudget } from "../types/budget.ts";
-export { FairSemaphore } from "../types/fair-semaphore.ts";
-export { jsonBodyMax } from "../types/work-limits.ts";
+export { inTurns, piecesInTurns } from "../time/turns.ts";
+export type { Steps } from "../types/steps.ts";
 
-// Durations, addresses, JSON and numbers in Go's formats.
-export { formatDuration, parseDuration } from "../go/duration.ts";
-export { parseHttpUrl } from "../go/http-url.ts";
-export { formatIp, inNetworks, parseIp, parseSocketIp, parseUnmappedIp, specialNetworks } from "../go/ip.ts";
-export { JsonError, parseExactJson, parseJson, readJson } from "../go/json.ts";
-export { atoi, parseBool, parseUint64 } from "../go/numbers.ts";
-export { goQuote } from "../go/text.ts";
+// Addresses and DNS.
+export { type Address, formatAddress } from "../ports/net.ts";
+export { inNetworks, parseSocketIp } from "../go/ip.ts";
+export { isSecureUrl } from "../types/secure-url.ts";
+export { DnsResolver } from "../dns/names.ts";
+export { canonicalDnsName } from "../dns/machine-files.ts";
+export { dnsRecordTypes, encodeDnsQuery } from "../dns/packets.ts";
+export { type DecodedDnsRecord, decodeDnsMessage, type DnsMessage } from "../dns/read-message.ts";
 
-// Errors, bytes and plain data.
-export * from "../types/bytes.ts";
-export { AgentError, type ErrorCode, hasErrorCode, messageOf, rejected, unreachable } from "../types/errors.ts";
-export type { EpochMillis, LogIndex, Millis, NodeId } from "../types/ids.ts";
-export { isObject, type Json, type JsonObject, type StringMap, withoutEmpty } from "../types/json.ts";
+// Errors.
+export { AgentError, type ErrorCode, hasErrorCode, messageOf, unreachable } from "../types/errors.ts";
+
+// Bytes, text and JSON.
+export { type Bytes, concat, emptyBytes, fromBase64, text, toBase64, toHex, utf8 } from "../types/bytes.ts";
+export { isObject, type Json, type JsonObject, type StringMap } from "../types/json.ts";
+export { deepEqual } from "../types/same.ts";
 export { joinKeyPath } from "../types/key-path.ts";
 export { oneLine } from "../types/one-line.ts";
-export { deepEqual } from "../types/same.ts";
-export { isSecureUrl } from "../types/secure-url.ts";
+export { parseDuration } from "../go/duration.ts";
+export { parseExactJson } from "../go/json.ts";
+export { parseBool } from "../go/numbers.ts";

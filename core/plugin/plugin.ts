@@ -4,11 +4,12 @@
  *
  *   check `needs` and `after` → parse each section and `setup` each plugin → `start` in order → ready → `stop` in reverse
  *
- *   host.ts     runs the plugins
- *   hooks.ts    events that plugins can follow or change
- *   rpc.ts      a plugin's calls to other agents, and its view of a server
- *   server.ts   the extension points of servers
- *   mod.ts      `proconsul/plugin`
+ *   host.ts        runs the plugins
+ *   hooks.ts       events that plugins can follow or change
+ *   rpc.ts         a plugin's calls to other agents, and its view of a server
+ *   server.ts      the extension points of servers
+ *   discovery.ts   the interface of providers for auto-join
+ *   mod.ts         `proconsul/plugin`
  */
 import type { Capability, Runtime } from "../ports/mod.ts";
 import type { Logger, MetricListener } from "../ports/telemetry.ts";
@@ -27,10 +28,14 @@ import type { ClientContext, Rpc, ServerContext } from "./rpc.ts";
  * Reads the configuration section that belongs to a plugin. Throws `AgentError("config-invalid")`
  * that names the wrong key.
  */
-export interface Schema<Value> {
+interface Schema<Value> {
   parse(section: unknown): Value;
 }
 
+/**
+ * An extension of the agent: the default export of a module, or an item of `plugins` in
+ * `createAgent`. `Config` is the type that its schema returns.
+ */
 export interface Plugin<Config = undefined> {
   readonly name: string;
   /** Ports that the plugin cannot work without. They are checked before anything starts. */
@@ -45,7 +50,7 @@ export interface Plugin<Config = undefined> {
   /**
    * Returns defaults for the agent's configuration. It is called once, before the agent exists, and
    * may do I/O. A rejection ends the start. A module that the configuration names is loaded too
-   * late for this. Unstable, as all of `proconsul/server`.
+   * late for this.
    */
   configDefaults?(context: ConfigDefaultsContext): Promise<Settings>;
   /**
@@ -57,6 +62,7 @@ export interface Plugin<Config = undefined> {
 
 export interface ConfigDefaultsContext {
   readonly runtime: Runtime;
+  /** @unstable */
   readonly sources: ConfigSources;
   /** The values of all sources, by key, such as "ports.http". They override the defaults. */
   readonly settings: Settings;
@@ -64,6 +70,7 @@ export interface ConfigDefaultsContext {
   readonly print: (sentence: string) => void;
 }
 
+/** The background work of a plugin. `Plugin.setup` returns it. */
 export interface Lifecycle {
   /** Called in order, after all plugins are set up. */
   start?(): Promise<void>;
@@ -74,6 +81,7 @@ export interface Lifecycle {
   stop?(deadline: Millis): Promise<void>;
 }
 
+/** The argument of `Plugin.setup`. It stays valid until the plugin has stopped. */
 export interface PluginContext<Config> {
   /** The plugin's own section, parsed by its schema. */
   readonly config: Config;
@@ -82,11 +90,11 @@ export interface PluginContext<Config> {
   readonly logger: Logger;
   readonly agent: AgentApi;
   readonly hooks: Hooks;
-  /** Calls to other agents. Unstable, as all of `proconsul/server`. */
+  /** Calls to other agents. */
   readonly rpc: Rpc;
-  /** The catalog and Raft of this server. Undefined on a client agent. Unstable. */
+  /** The catalog and Raft of this server. Undefined on a client agent. */
   readonly server: ServerContext | undefined;
-  /** The TLS and the servers of this client agent. Undefined on a server. Unstable. */
+  /** @unstable The TLS and the servers of this client agent. Undefined on a server. */
   readonly client?: ClientContext | undefined;
   extend<Extension>(point: ExtensionPoint<Extension>, extension: Extension): void;
   /** All extensions registered so far. The list is complete when `start` is called. */
@@ -116,7 +124,7 @@ export interface ExtensionPoint<Extension> {
 /** The agent owns this point. It asks the first extension about entries that name a provider. */
 export const addressSources: ExtensionPoint<OpenSource> = { name: "address-sources" };
 
-/** The agent owns this point. It calls each extension with every measurement that it keeps. */
+/** Adds a listener that the agent calls with every measurement that passes its filters. */
 export const metricSinks: ExtensionPoint<MetricListener> = { name: "metric-sinks" };
 
 /** `agent.on(node)` of an embedded agent uses the first extension. */

@@ -5,6 +5,7 @@ import type { Member } from "../api/cluster.ts";
 import type { Consistency, ReadOptions, StoreApi } from "../api/store.ts";
 import type { Catalog } from "../catalog/catalog.ts";
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
+import type { Answers, Evaluation, Query, QueryKind, QueryOf } from "../catalog/model/queries.ts";
 import type { Call, ListCall } from "../endpoints/dispatch/method.ts";
 import type { Address, ByteStream, FileStore } from "../ports/mod.ts";
 import type { CallOutcome } from "../serf/calls.ts";
@@ -14,10 +15,10 @@ import type { Cancel } from "../types/cancel.ts";
 import type { LogIndex, Millis, NodeId } from "../types/ids.ts";
 
 /** Calls methods of servers. Calls are anonymous unless `options` has a token. */
-export interface RpcCaller {
+interface RpcCaller {
   /** Rejects with the server's error, and with `unknown-method` if the server lacks the method. */
   call<Reply>(call: Call<Reply>, options?: Partial<ReadOptions>): Promise<Reply>;
-  /** Like `call`, for a reply with a list that is decoded in turns. */
+  /** @unstable Like `call`, for a reply with a list that is decoded in turns. */
   callForList<Item, Reply>(call: ListCall<Item, Reply>, options: ReadOptions): Promise<Reply>;
 }
 
@@ -32,16 +33,29 @@ export interface Rpc extends RpcCaller {
   readonly acl: AclApi;
   /** Like `agent.store`, but without the agent's default token and rate limit. */
   readonly store: StoreApi;
-  /** Asks one member of the LAN pool. Its `memberCallHandlers` answer. */
+  /** @unstable Asks one member of the LAN pool. Its `memberCallHandlers` answer. */
   callMember(member: string, request: Bytes): Promise<CallOutcome>;
+}
+
+/** Evaluates queries at once on one server's copy of the state, without ACLs. */
+export interface CatalogReader {
+  /** Throws `rejected` if the query is invalid. Do not change the records that it returns. */
+  evaluate<Kind extends QueryKind>(query: QueryOf<Kind>): Evaluation<Answers[Kind]>;
+  /**
+   * Opens a long list for reading in turns, or returns undefined if `evaluate` should be used.
+   * `items` yields undefined where the reader may pause. Call `release` at the end.
+   */
+  evaluateLong(query: Query): { items(): Iterable<unknown>; release(): void } | undefined;
 }
 
 /** `PluginContext.server`. Nothing here checks ACLs: the plugin must do that for its callers. */
 export interface ServerContext {
   /** This server's copy of the state. It may be stale; see `store.fresh`. */
+  readonly catalogReader: CatalogReader;
+  /** @unstable The same copy, with all its methods. */
   readonly catalog: Catalog;
   readonly store: StoreApi & {
-    /** Resolves when `catalog` is as fresh as the consistency mode demands. */
+    /** Resolves when that copy is as fresh as the consistency mode demands. */
     fresh(consistency: Consistency, cancel?: Cancel): Promise<void>;
     hasLeader(): boolean;
   };
@@ -61,8 +75,9 @@ export interface ServerContext {
   readonly snapshots: SnapshotApi | undefined;
   /** The small files in this server's data directory. The agent keeps its own there, too. */
   readonly files: FileStore;
-  /** The CAs whose certificates the server port accepts. */
+  /** @unstable The CAs whose certificates the server port accepts. */
   readonly tls: Pick<AgentTls, "authorities" | "trustAlso">;
+  /** @unstable */
   readonly members: {
     members(pool: "lan" | "wan"): readonly Member[];
     /** The address at which other agents reach this server's RPC. */
@@ -70,6 +85,7 @@ export interface ServerContext {
     /** The key that encrypts gossip in the LAN pool, in base64. Empty if there is none. */
     gossipKey(): string;
   };
+  /** @unstable */
   readonly datacenters: {
     /** Another datacenter. Throws `no-datacenter` if it is unknown. Tokens are sent as given. */
     store(datacenter: string): StoreApi & RpcCaller;

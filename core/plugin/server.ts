@@ -1,4 +1,4 @@
-/** The extension points of servers and of RPC. `proconsul/server` exports them. */
+/** The extension points of servers and of RPC. `proconsul/server` exports the public ones. */
 import type { WriteOptions } from "../api/store.ts";
 import type { Query } from "../catalog/model/queries.ts";
 import type { RpcNeeds } from "../endpoints/dispatch/needs.ts";
@@ -84,7 +84,7 @@ export const leaderRoutines: ExtensionPoint<LeaderRoutine> = {
 export interface QueryPrerequisite {
   /** Called for every read, so it must be cheap. */
   blocks(query: Query): boolean;
-  /** A rejection is the answer to the query. */
+  /** A rejection is the error of the query. */
   prepare(): Promise<void>;
 }
 
@@ -95,7 +95,7 @@ export const queryPrerequisites: ExtensionPoint<QueryPrerequisite> = { name: "se
  * Forbids every restore of a snapshot through this server, because the plugin owns the state. The
  * text is the message of the error `permission-denied`. Client agents ignore this point.
  */
-export const restoreBlockers: ExtensionPoint<string> = { name: "server.restore-refusals" };
+export const restoreBlockers: ExtensionPoint<string> = { name: "server.restore-blockers" };
 
 /**
  * A client agent awaits these before each connection to a server. Each must settle within
@@ -128,6 +128,7 @@ export interface SnapshotTarget {
   remove(name: string, cancel: Cancel): Promise<void>;
 }
 
+/** Opens the {@link SnapshotTarget}s of one URL scheme. */
 export interface SnapshotTargetProvider {
   /** In lower case. The provider serves a `snapshot_schedule.path` that begins with `SCHEME://`. */
   readonly scheme: string;

@@ -2,11 +2,13 @@ import type { Cancel } from "../types/cancel.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
 import type { TimeZone } from "../types/time-zone.ts";
 
+/** A pending callback of a {@link Clock}. */
 export interface Timer {
   /** Keeps `fire` from being called. Harmless when it was called already. */
   cancel(): void;
 }
 
+/** Time and timers, in milliseconds. Tests and simulations replace it with virtual time. */
 export interface Clock {
   /** Never goes back. Its origin is unknown, so only differences are meaningful. */
   monotonic(): Millis;

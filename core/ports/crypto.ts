@@ -6,8 +6,8 @@ export const nonceLength = 12;
 export const tagLength = 16;
 
 /**
- * Synchronous on purpose: WebCrypto completes its operations out of order, differently on each
- * runtime, and takes 2 to 20 times as long per packet.
+ * Random bytes, hashes and ciphers. They are synchronous, because WebCrypto completes its
+ * operations out of order, differently on each runtime, and takes 2 to 20 times as long per packet.
  */
 export interface Crypto {
   randomBytes(length: number): Bytes;

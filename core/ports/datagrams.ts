@@ -4,6 +4,7 @@ import type { Millis } from "../types/ids.ts";
 import type { NetworkAddress } from "./host.ts";
 import type { Address } from "./net.ts";
 
+/** Opens UDP sockets. */
 export interface Datagrams {
   /**
    * Port 0 picks a free port. Rejects with `address-in-use` when the port is taken, and with
@@ -53,6 +54,7 @@ export interface Packet {
   readonly receivedAt: Millis;
 }
 
+/** A bound UDP socket. `local` has the port that it got. */
 export interface DatagramSocket {
   readonly local: Address;
   /**

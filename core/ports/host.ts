@@ -92,6 +92,7 @@ export interface Host {
   endBy(signal: "SIGINT" | "SIGTERM"): void;
 }
 
+/** One IP address of one of this machine's network interfaces. */
 export interface NetworkAddress {
   /** Of the interface. */
   readonly name: string;

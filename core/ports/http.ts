@@ -9,11 +9,11 @@ import type { PeerCertificate, TlsOptions } from "./streams.ts";
  * `Response` are opaque to core; only plugins look inside. The request's own signal is aborted when
  * the client disconnects.
  */
-export interface WebRequest {
+interface WebRequest {
   readonly method: string;
   readonly url: string;
 }
-export interface WebResponse {
+interface WebResponse {
   readonly status: number;
 }
 
@@ -51,7 +51,7 @@ export interface HttpServeOptions {
   readonly limits: HttpLimits;
 }
 
-export interface HttpLimits {
+interface HttpLimits {
   /** The maximum number of bytes of all headers together. Beyond that the answer is 431. */
   readonly headerBytesMax: number;
   /** Of a body for `fetch`, which gets it whole. Beyond that the answer is 413. Default: 16 MiB. */
@@ -108,6 +108,7 @@ export interface HttpListener {
   close(deadline: Millis): Promise<void>;
 }
 
+/** Sends HTTP and HTTPS requests. Every status is a response, and no error. */
 export interface HttpClient {
   /**
    * Rejects with `connection-refused`, `timeout`, `cancelled`, `connection-closed` or `exhausted`.
@@ -116,6 +117,10 @@ export interface HttpClient {
   request(request: HttpClientRequest): Promise<HttpClientResponse>;
 }
 
+/**
+ * A request of {@link HttpClient}, with bounds on its time in milliseconds and on the size of its
+ * response.
+ */
 export interface HttpClientRequest {
   readonly method: string;
   readonly url: string;
@@ -160,6 +165,7 @@ export interface HttpClientRequest {
   readonly bodyMayBreakOff?: boolean;
 }
 
+/** A response with its body. `truncated` is true if the body exceeded the request's limit. */
 export interface HttpClientResponse {
   readonly status: number;
   /** The reason phrase, e.g. "OK". */

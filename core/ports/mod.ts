@@ -24,50 +24,19 @@ export type { Clock, Timer } from "./clock.ts";
 export type { Crypto } from "./crypto.ts";
 export { uuid } from "./crypto.ts";
 export type { Datagrams, DatagramSocket, Packet } from "./datagrams.ts";
-export type { FileWatch } from "./file-watch.ts";
-export type { Host, HostReport } from "./host.ts";
-export type {
-  DirectRequest,
-  DirectResponse,
-  HttpClient,
-  HttpClientRequest,
-  HttpClientResponse,
-  HttpLimits,
-  HttpListener,
-  HttpServeOptions,
-  HttpServer,
-  WebRequest,
-  WebResponse,
-} from "./http.ts";
-export type { Http2, Http2Headers, Http2ServerStream, Http2Session, Http2Stream } from "./http2.ts";
+export type {} from "./file-watch.ts";
+export type { Host } from "./host.ts";
+export type { HttpClient, HttpClientRequest, HttpClientResponse, HttpListener, HttpServeOptions } from "./http.ts";
+export type { Http2, Http2Headers, Http2ServerStream, Http2Stream } from "./http2.ts";
 export type { Compression } from "./compression.ts";
 export type { Address } from "./net.ts";
 export { formatAddress, parseAddress } from "./net.ts";
-export type {
-  ProcessCommand,
-  ProcessExit,
-  ProcessResult,
-  GroupCommand,
-  LiveCommand,
-  ProcessRunner,
-  RunningCommand,
-  RunningGroup,
-} from "./process-runner.ts";
+export type { ProcessCommand, ProcessExit, ProcessResult, LiveCommand, ProcessRunner } from "./process-runner.ts";
 export type { Random } from "./random.ts";
-export { below, randomBetween, shuffle } from "./random.ts";
-export type { FileStore, HardState, LogEntry, RaftStore, RaftWrite, SnapshotMeta, SnapshotStore, Storage } from "./storage.ts";
+export { below, shuffle } from "./random.ts";
+export type { FileStore, Storage } from "./storage.ts";
 export type { ByteStream, SecureStream, StreamListener, Streams, Tls, TlsOptions } from "./streams.ts";
-export type {
-  Counter,
-  MetricLabels,
-  LogFollow,
-  Logger,
-  LogLevel,
-  Metrics,
-  MetricsSettings,
-  MetricListener,
-  Sample,
-} from "./telemetry.ts";
+export type { Counter, LogFollow, Logger, LogLevel, Metrics, MetricsSettings, MetricListener, Sample } from "./telemetry.ts";
 export { noMetrics } from "./telemetry.ts";
 
 /**
@@ -99,4 +68,5 @@ export interface Runtime {
   readonly alarms?: Alarms;
 }
 
+/** The name of a port of {@link Runtime}, such as "httpClient". `Plugin.needs` lists them. */
 export type Capability = Exclude<keyof Runtime, "name">;

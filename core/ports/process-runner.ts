@@ -2,6 +2,7 @@ import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { Millis } from "../types/ids.ts";
 
+/** Runs child processes. */
 export interface ProcessRunner {
   /**
    * Runs a command to its end, in its own process group. The whole group is killed at the timeout,
@@ -64,12 +65,14 @@ export interface RunningCommand {
   readonly ended: Promise<ProcessExit>;
 }
 
+/** How a child process without a timeout has ended. */
 export type ProcessExit =
   | { readonly kind: "exited"; readonly code: number }
   | { readonly kind: "signalled"; readonly signal: string }
   /** The command could not be started. The error has Go's message. */
   | { readonly kind: "failed"; readonly error: Error };
 
+/** A program to run, without a shell. `timeout` is in milliseconds. */
 export interface ProcessCommand {
   readonly argv: readonly [string, ...string[]];
   /** Added to the agent's own environment. */
@@ -82,6 +85,7 @@ export interface ProcessCommand {
   readonly stdin?: Bytes;
 }
 
+/** How the process of `ProcessRunner.run` has ended, and what it has written. */
 export type ProcessResult =
   | {
       readonly kind: "exited";

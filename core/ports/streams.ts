@@ -3,6 +3,7 @@ import type { Cancel } from "../types/cancel.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
 import type { Address } from "./net.ts";
 
+/** Opens and accepts TCP connections. */
 export interface Streams {
   /**
    * Connects to an address, whose host may also be a name. Rejects with `connection-refused`,
@@ -47,6 +48,7 @@ export interface StreamListener {
   close(): Promise<void>;
 }
 
+/** An ordered connection in both directions, such as one of TCP or TLS. */
 export interface ByteStream {
   readonly local: Address;
   readonly remote: Address;

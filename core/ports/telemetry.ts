@@ -2,6 +2,7 @@ import type { EpochMillis, Millis } from "../types/ids.ts";
 
 export type LogLevel = "trace" | "debug" | "info" | "warn" | "error";
 
+/** Writes lines in Consul's log format, and drops those below the configured level. */
 export interface Logger {
   /** `fields` are added to the message as `key=value`, quoted where needed, in the given order. */
   log(level: LogLevel, message: string, fields?: Readonly<Record<string, unknown>>): void;
@@ -20,6 +21,7 @@ export interface LogFollow {
   follow(options: { readonly level: LogLevel; readonly json: boolean }, take: (line: string) => void): () => void;
 }
 
+/** The labels of a measurement, by name, such as `{ method: "GET" }`. */
 export type MetricLabels = Readonly<Record<string, string>>;
 
 /**
@@ -116,6 +118,10 @@ export interface MetricsSettings {
   readonly tap?: MetricListener;
 }
 
+/**
+ * Receives one measurement: the increment of a counter, the value of a gauge, or a sample. Times
+ * are in milliseconds. It is called synchronously, and must not throw.
+ */
 export type MetricListener = (kind: "counter" | "gauge" | "sample", name: string, labels: MetricLabels, value: number) => void;
 
 const unheard: Counter & Sample & { set(value: number): void } = { add() {}, observe() {}, set() {} };

@@ -1,5 +1,6 @@
 /** Bytes, and the operations on them that are needed everywhere. */
 
+/** Binary data. It may be a view of a larger buffer, so do not change bytes that you were given. */
 export type Bytes = Uint8Array;
 
 const encoder = new TextEncoder();
@@ -7,13 +8,15 @@ const decoder = new TextDecoder();
 const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const fieldDecoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
+/** A shared array of length 0. */
 export const emptyBytes: Bytes = new Uint8Array(0);
 
+/** Encodes text as UTF-8. Half a surrogate pair becomes U+FFFD. */
 export function utf8(text: string): Bytes {
   return encoder.encode(text);
 }
 
-/** Invalid sequences become U+FFFD. Drops the byte order mark with which a file may begin. */
+/** Decodes UTF-8. Invalid sequences become U+FFFD, and a leading byte order mark is dropped. */
 export function text(bytes: Bytes): string {
   return decoder.decode(bytes);
 }
@@ -32,6 +35,7 @@ export function strictText(bytes: Bytes): string | undefined {
   }
 }
 
+/** Copies the parts, in order, into one new array. */
 export function concat(parts: readonly Bytes[]): Bytes {
   let length = 0;
   for (const part of parts) length += part.length;
@@ -62,6 +66,7 @@ export function compareBytes(left: Bytes, right: Bytes): number {
 
 const hexDigits = "0123456789abcdef";
 
+/** Returns two hexadecimal digits in lower case for each byte. */
 export function toHex(bytes: Bytes): string {
   let out = "";
   for (const byte of bytes) out += (hexDigits[byte >> 4] as string) + (hexDigits[byte & 15] as string);

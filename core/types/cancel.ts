@@ -8,7 +8,9 @@ export interface Cancel {
   removeEventListener(type: "abort", listener: () => void): void;
 }
 
-/** The error for a request whose client no longer waits. */
+/**
+ * Returns an {@link AgentError} with the code `cancelled`, for work whose caller no longer waits.
+ */
 export function cancelledError(): AgentError {
   return new AgentError("cancelled", { message: "The client went away" });
 }

@@ -1,5 +1,6 @@
 /** Plain data that JSON can express. */
 
+/** Strings by name, such as metadata or headers. */
 export type StringMap = Readonly<Record<string, string>>;
 
 /**
@@ -8,6 +9,7 @@ export type StringMap = Readonly<Record<string, string>>;
  */
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
+/** A JSON object, as opposed to an array or a scalar. */
 export type JsonObject = { readonly [key: string]: Json };
 
 /**
@@ -16,6 +18,7 @@ export type JsonObject = { readonly [key: string]: Json };
  */
 export type ExactJson = null | boolean | number | bigint | string | readonly ExactJson[] | { readonly [key: string]: ExactJson };
 
+/** True for a JSON object, and false for null, arrays and all other values. */
 export function isObject<Value extends ExactJson | undefined>(
   value: Value,
 ): value is Extract<Value, { readonly [key: string]: unknown }> {

@@ -9,11 +9,12 @@ import {
   Fields,
   type Link,
   readCall,
+  type ReadOptions,
   type Struct,
   structs,
   type TokenRecord,
-} from "../../core/agent/extension.ts";
-import type { AgentConfig, ReadOptions, StoreApi } from "../../core/plugin/mod.ts";
+} from "../../core/agent/internal.ts";
+import type { AgentConfig, StoreApi } from "../../core/plugin/mod.ts";
 
 interface Expansion {
   readonly roles: readonly AclRecords["roles"][];

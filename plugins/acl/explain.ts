@@ -1,6 +1,7 @@
 /** Explains the decisions about one token, and finds the rules that it lacks. */
 import {
   anonymous,
+  type Caller,
   comparedName,
   countsIn,
   hasNames,
@@ -12,9 +13,10 @@ import {
   type Source,
   sourcesOf,
   subjectOf,
+  visitAll,
   withImpliedIntentions,
-} from "../../core/agent/extension.ts";
-import { type Caller, type Permission, type Steps, visitAll } from "../../core/plugin/mod.ts";
+} from "../../core/agent/internal.ts";
+import type { Permission, Steps } from "../../core/plugin/mod.ts";
 import { type Explanation, questionOf, type Suggestion } from "./questions.ts";
 
 const notesMax = 20;

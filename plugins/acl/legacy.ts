@@ -1,6 +1,5 @@
 /** Tokens as the API from before Consul 1.4 shows them. Their secret is their only name. */
-import type { StructReader, TokenRecord } from "../../core/agent/extension.ts";
-import type { Indexed } from "../../core/plugin/mod.ts";
+import type { Indexed, StructReader, TokenRecord } from "../../core/agent/internal.ts";
 
 export interface LegacyDraft {
   /** Any text. A draft with "" gets a random one. */

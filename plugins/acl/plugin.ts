@@ -9,9 +9,9 @@
  *   explain.ts    explain and suggest     questions.ts      their shapes
  *   legacy.ts     tokens of Consul 1.3    server-token.ts   a server's own agent token
  */
-import { leaderRoutines, type Rpc, rpcMethods, type ServerContext } from "../../core/agent/extension.ts";
+import { leaderRoutines, type Rpc, rpcMethods, type ServerContext } from "../../core/agent/internal.ts";
 import type { AgentTokensApi, Lifecycle, Plugin, PluginContext } from "../../core/plugin/mod.ts";
-import { apiContext, httpRoutes } from "../http/extension.ts";
+import { apiContext, httpRoutes } from "../http/internal.ts";
 import { AclAdmin } from "./admin/admin.ts";
 import { AclRoutine } from "./leader/leader.ts";
 import { AclReplicator } from "./leader/replication.ts";

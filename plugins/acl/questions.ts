@@ -1,6 +1,6 @@
 /** Permissions under the names of the API, and the answers of `explain` and `suggest`. */
-import { type Action, hasNames, resources } from "../../core/agent/extension.ts";
-import { AgentError, goQuote, type Permission } from "../../core/plugin/mod.ts";
+import { type Action, goQuote, hasNames, resources } from "../../core/agent/internal.ts";
+import { AgentError, type Permission } from "../../core/plugin/mod.ts";
 
 export type Question = { readonly Resource: string; readonly Access: string; readonly Segment: string };
 

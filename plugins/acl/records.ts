@@ -10,7 +10,7 @@ import {
   newToken,
   readOnlyPolicyId,
   type TokenRecord,
-} from "../../core/agent/extension.ts";
+} from "../../core/agent/internal.ts";
 import type { Clock, Crypto } from "../../core/plugin/mod.ts";
 
 /** The parts of a server against which a record is checked. */

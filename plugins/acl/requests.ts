@@ -1,6 +1,16 @@
 /** Changes tokens, policies, roles, auth methods and binding rules. The store reads them. */
-import type { AclDraft, AclRecords, AclTable, Grants, TokenRecord } from "../../core/agent/extension.ts";
-import type { Blocking, Consistency, EpochMillis, LogIndex, Permission, ReadOptions, StringMap } from "../../core/plugin/mod.ts";
+import type {
+  AclDraft,
+  AclRecords,
+  AclTable,
+  Blocking,
+  Consistency,
+  Grants,
+  LogIndex,
+  ReadOptions,
+  TokenRecord,
+} from "../../core/agent/internal.ts";
+import type { EpochMillis, Permission, StringMap } from "../../core/plugin/mod.ts";
 import type { LegacyDraft, LegacyToken } from "./legacy.ts";
 import type { Explanation, Suggestion } from "./questions.ts";
 

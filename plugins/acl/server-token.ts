@@ -3,18 +3,18 @@ import {
   type AgentIdentity,
   agentTokenAccessor,
   type Catalog,
+  type Consistency,
   newAgentToken,
+  rejected,
   topics,
   type Unwatch,
-} from "../../core/agent/extension.ts";
+} from "../../core/agent/internal.ts";
 import {
   type AgentConfig,
   type AgentTokensApi,
-  type Consistency,
   type Logger,
   messageOf,
   type Millis,
-  rejected,
   type StoreApi,
   type Timer,
 } from "../../core/plugin/mod.ts";

@@ -1,7 +1,5 @@
 /** The keys with which the providers `http` and `consul` get access to their server. */
-import type { Runtime } from "../../core/ports/mod.ts";
-import { AgentError } from "../../core/types/errors.ts";
-import type { DiscoveryKey, DiscoveryOptions } from "./extension.ts";
+import { AgentError, type DiscoveryKey, type DiscoveryOptions, type Runtime } from "../../core/plugin/mod.ts";
 import { readCredential } from "./files.ts";
 import type { ProviderRequest } from "./request.ts";
 

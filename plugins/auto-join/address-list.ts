@@ -1,5 +1,5 @@
 /** Addresses as people write them into a file, and as commands print them. */
-import { type Bytes, text } from "../../core/types/bytes.ts";
+import { type Bytes, text } from "../../core/plugin/mod.ts";
 
 export const listBytesMax = 256 * 1024;
 

@@ -1,7 +1,5 @@
 /** Reads the files that the keys of a provider name. */
-import type { Runtime } from "../../core/ports/mod.ts";
-import { type Bytes, text } from "../../core/types/bytes.ts";
-import { AgentError } from "../../core/types/errors.ts";
+import { AgentError, type Bytes, type Runtime, text } from "../../core/plugin/mod.ts";
 import { need } from "./needs.ts";
 
 const credentialBytesMax = 1024 * 1024;

@@ -1,8 +1,6 @@
 /** JSON that `JSON.parse` could not read within one turn. */
 import { JSONParser, TokenType } from "@streamparser/json";
-import type { Bytes } from "../../core/types/bytes.ts";
-import type { Json } from "../../core/types/json.ts";
-import type { Steps } from "../../core/types/steps.ts";
+import type { Bytes, Json, Steps } from "../../core/plugin/mod.ts";
 
 const bytesPerStep = 8192;
 /** Bounds the memory. */

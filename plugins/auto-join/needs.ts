@@ -1,6 +1,5 @@
 /** The ports that a provider cannot do without. */
-import type { Capability, Runtime } from "../../core/ports/mod.ts";
-import { AgentError } from "../../core/types/errors.ts";
+import { AgentError, type Capability, type Runtime } from "../../core/plugin/mod.ts";
 
 /** Throws `not-supported` if the runtime lacks the port. */
 export function need<Name extends Capability>(runtime: Runtime, name: Name): NonNullable<Runtime[Name]> {

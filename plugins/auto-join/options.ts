@@ -2,7 +2,7 @@
 import { type Expander, expandWithin } from "../../core/config/addresses/addresses.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { StringMap } from "../../core/types/json.ts";
-import type { DiscoveryOptions, DiscoveryProvider } from "./extension.ts";
+import type { DiscoveryOptions, DiscoveryProvider } from "../../core/plugin/discovery.ts";
 
 /** Fills in the defaults and address templates. Throws `config-invalid`, which names the key. */
 export function checkedOptions({ keys }: DiscoveryProvider, given: StringMap, host?: Expander): DiscoveryOptions {

@@ -2,7 +2,6 @@
  * Finds other agents for entries of `retry_join` that name a provider. docs/guides/auto-join.md has
  * the user's side, and core/agent/members/discovery.ts decides when a provider is asked.
  *
- *   extension.ts   the interface of a provider
  *   source.ts      asks a provider, and bounds its time and its answer
  *   options.ts     checks the keys of an entry, and keeps their secrets out of errors
  *   built-in.ts    our providers, each loaded when it is first named
@@ -16,11 +15,13 @@
  * Providers share needs.ts (ports), address-list.ts and json-path.ts (answers), resolver.ts (DNS
  * servers), files.ts, port-key.ts and access-keys.ts (keys that several of them have).
  *
+ * Of the core, providers and these shared files import only `proconsul/plugin`.
+ *
  * Entries come from local configuration only. Over the API, `provider=exec` would let any caller
  * run programs.
  */
 import { addressSources, awsCredentialSources, type Plugin } from "../../core/plugin/plugin.ts";
-import { discoveryProviders } from "./extension.ts";
+import { discoveryProviders } from "../../core/plugin/discovery.ts";
 import { openSource } from "./source.ts";
 
 export const autoJoinPlugin: Plugin = {

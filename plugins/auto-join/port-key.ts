@@ -1,7 +1,7 @@
 /** The key `port`, for sources that know hosts but not the port of their gossip. */
-import { portMax } from "../../core/config/network.ts";
-import { formatAddress } from "../../core/ports/mod.ts";
-import { AgentError } from "../../core/types/errors.ts";
+import { AgentError, formatAddress } from "../../core/plugin/mod.ts";
+
+const portMax = 65_535;
 
 /** Throws `config-invalid`. */
 export function parsePort(given: string | undefined): number | undefined {

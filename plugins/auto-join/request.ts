@@ -1,13 +1,21 @@
 /** HTTP requests of providers: bounded, repeated while a server throttles, with clear errors. */
-import { pause } from "../../core/ports/clock.ts";
-import { randomBetween, type HttpClientRequest, type HttpClientResponse, type Runtime } from "../../core/ports/mod.ts";
-import { inTurns } from "../../core/time/turns.ts";
-import { type Bytes, text, utf8 } from "../../core/types/bytes.ts";
-import type { Cancel } from "../../core/types/cancel.ts";
-import { AgentError } from "../../core/types/errors.ts";
-import type { Millis } from "../../core/types/ids.ts";
-import type { Json, StringMap } from "../../core/types/json.ts";
-import type { Steps } from "../../core/types/steps.ts";
+import {
+  AgentError,
+  type Bytes,
+  type Cancel,
+  type HttpClientRequest,
+  type HttpClientResponse,
+  inTurns,
+  type Json,
+  type Millis,
+  pause,
+  randomBetween,
+  type Runtime,
+  type Steps,
+  type StringMap,
+  text,
+  utf8,
+} from "../../core/plugin/mod.ts";
 import { need } from "./needs.ts";
 
 const defaults = { timeout: 15_000, bytesMax: 1024 * 1024, attemptsMax: 4, redirectsMax: 0 };

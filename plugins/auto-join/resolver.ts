@@ -1,13 +1,17 @@
 /** The DNS servers that the providers `srv` and `dns` ask. */
-import { dnsPort } from "../../core/dns/machine-files.ts";
-import { DnsResolver } from "../../core/dns/names.ts";
-import { parseSocketIp } from "../../core/go/ip.ts";
-import type { Address, Runtime } from "../../core/ports/mod.ts";
-import { text } from "../../core/types/bytes.ts";
-import { AgentError } from "../../core/types/errors.ts";
-import type { DiscoveryKey } from "./extension.ts";
+import {
+  type Address,
+  AgentError,
+  type DiscoveryKey,
+  DnsResolver,
+  parseSocketIp,
+  type Runtime,
+  text,
+} from "../../core/plugin/mod.ts";
 import { need } from "./needs.ts";
 import { parsePort } from "./port-key.ts";
+
+const dnsPort = 53;
 
 export const serverKey: DiscoveryKey = {
   help: "The DNS server to ask, as HOST or HOST:PORT. Default: those of this machine.",

@@ -9,7 +9,7 @@ import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { oneLine } from "../../core/types/one-line.ts";
 import { loadProvider } from "./built-in.ts";
-import type { DiscoveryContext, DiscoveryProvider } from "./extension.ts";
+import type { DiscoveryContext, DiscoveryProvider } from "../../core/plugin/discovery.ts";
 import { checkedOptions, hideSecrets } from "./options.ts";
 
 const answerTimeMax: Millis = 30_000;

@@ -16,7 +16,7 @@ import type { Streams, Tls } from "../../core/ports/streams.ts";
 import type { Logger, LogLevel } from "../../core/ports/telemetry.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
-import type { DiscoveryProvider } from "../auto-join/extension.ts";
+import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
 import type { FlagOccurrence } from "./flags.ts";
 import type { Compression } from "../../core/ports/mod.ts";
 

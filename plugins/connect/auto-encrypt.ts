@@ -8,15 +8,19 @@
  * Gossip names the servers, so every way to join works. Renewals take the way of the first request,
  * which needs no certificate. So a client recovers even after its own has expired.
  */
-import { type Call, type ClientContext, dialPrerequisites } from "../../core/agent/extension.ts";
+import {
+  below,
+  type Call,
+  type Certificates,
+  type ClientContext,
+  dialPrerequisites,
+  type Random,
+} from "../../core/agent/internal.ts";
 import {
   type Address,
   type AgentConfig,
   AgentError,
-  below,
-  randomBetween,
   CancelSource,
-  type Certificates,
   type Clock,
   formatAddress,
   type Lifecycle,
@@ -25,7 +29,7 @@ import {
   type Millis,
   pause,
   type PluginContext,
-  type Random,
+  randomBetween,
   type StoreApi,
 } from "../../core/plugin/mod.ts";
 import { leafNames, unknownTrustDomain } from "./ca/names.ts";

@@ -3,22 +3,23 @@
  * `config_entries.bootstrap` that are missing. In any other it copies the primary's.
  */
 import {
+  caseInsensitiveKey,
   checkedEntry,
+  type Command,
   type ConfigEntry,
   type ConfigEntryRecord,
   entryKinds,
-  caseInsensitiveKey,
+  idOf,
   type Intention,
   intentionsKind,
-  idOf,
   isEntryKind,
-  omittedKinds,
   isPrimary,
   type LeaderRoutine,
+  omittedKinds,
   Replication,
   type ReplicationOptions,
-} from "../../core/agent/extension.ts";
-import { type AgentConfig, type Command, messageOf } from "../../core/plugin/mod.ts";
+} from "../../core/agent/internal.ts";
+import { type AgentConfig, messageOf } from "../../core/plugin/mod.ts";
 import { knowsLaterKinds } from "./later-kinds.ts";
 import { type CopiedList, tableCopy, type TableCopyOptions } from "./table-copy.ts";
 

@@ -1,5 +1,6 @@
 /** Tells servers of Consul 1.8 from those that keep intentions as config entries. */
-import { messageOf, type ReadOptions, type StoreApi } from "../../core/plugin/mod.ts";
+import type { ReadOptions } from "../../core/agent/internal.ts";
+import { messageOf, type StoreApi } from "../../core/plugin/mod.ts";
 
 /** Asks for an entry that everyone may read. Unlike gossip tags, this works in any datacenter. */
 export async function knowsLaterKinds(store: Pick<StoreApi, "read">, options: ReadOptions): Promise<boolean> {

@@ -8,25 +8,27 @@
  * Only readers cause work, so a service that is gone costs neither a timer nor a signature. Two
  * tokens never share a key.
  */
-import type { ServiceId } from "../../core/agent/extension.ts";
 import {
-  type AgentApi,
-  AgentError,
-  randomBetween,
   type Blocking,
   BoundedMap,
-  cancelledError,
-  hasErrorCode,
   type CacheMeta,
-  type Millis,
   FairSemaphore,
-  type Runtime,
-  toHex,
+  type ServiceId,
   Turns,
-  utf8,
   waitOf,
   whilePermissionsLast,
   type WriteOptions,
+} from "../../core/agent/internal.ts";
+import {
+  type AgentApi,
+  AgentError,
+  cancelledError,
+  hasErrorCode,
+  type Millis,
+  randomBetween,
+  type Runtime,
+  toHex,
+  utf8,
 } from "../../core/plugin/mod.ts";
 import { leafNames, refusal } from "./ca/names.ts";
 import type { CaApi, Issued } from "./ca/rpc.ts";

@@ -1,14 +1,6 @@
 /** Holds one certificate, and decides when the next one is due. */
-import {
-  AgentError,
-  randomBetween,
-  type EpochMillis,
-  messageOf,
-  type Millis,
-  type Random,
-  type Runtime,
-  type Validity,
-} from "../../core/plugin/mod.ts";
+import type { Random, Validity } from "../../core/agent/internal.ts";
+import { AgentError, type EpochMillis, messageOf, type Millis, randomBetween, type Runtime } from "../../core/plugin/mod.ts";
 import type { Issued } from "./ca/rpc.ts";
 
 const retryMin: Millis = 5000;

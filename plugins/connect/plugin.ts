@@ -19,16 +19,16 @@ import {
   checkBootstrapEntries,
   discoveryChain,
   intentionWriter,
-  meshHandlers,
   leaderRoutines,
+  meshHandlers,
   permissionsTo,
   queryPrerequisites,
   readHandler,
   rpcMethods,
   type ServerContext,
-} from "../../core/agent/extension.ts";
+} from "../../core/agent/internal.ts";
 import type { AgentApi, ExtensionPoint, Plugin, PluginContext } from "../../core/plugin/mod.ts";
-import { type ApiContext, apiContext, httpRoutes, type Route } from "../http/extension.ts";
+import { type ApiContext, apiContext, httpRoutes, type Route } from "../http/internal.ts";
 import { setUpAutoEncrypt } from "./auto-encrypt.ts";
 import { CaProvider } from "./ca/provider.ts";
 import { Ca } from "./ca/ca.ts";

@@ -1,23 +1,18 @@
 /** A round of replication for a table whose list has the whole records. */
 import {
-  type ReplicationReadOptions,
   changeOf,
-  type ReplicationRound,
-  type ServerContext,
-  writeAll,
-} from "../../core/agent/extension.ts";
-import {
-  AgentError,
-  type Clock,
   type Command,
   type Indexed,
   type ItemOf,
   type LogIndex,
   type QueryOf,
-  deepEqual,
-  type StoreApi,
+  type ReplicationReadOptions,
+  type ReplicationRound,
+  type ServerContext,
   Turns,
-} from "../../core/plugin/mod.ts";
+  writeAll,
+} from "../../core/agent/internal.ts";
+import { AgentError, type Clock, deepEqual, type StoreApi } from "../../core/plugin/mod.ts";
 
 type ListKind = "configEntries" | "intentions";
 

@@ -228,7 +228,7 @@ export class Replica {
   async #load(stream: Stream, at: number, { changes, cursor }: Batch, contact: EpochMillis): Promise<void> {
     const { server, settings, runtime } = this.#options;
     const wanted = await inTurns(runtime.clock, operationsOf(changes(), settings));
-    const ops = inOrder(await inTurns(runtime.clock, difference(server.catalog, stream, wanted)));
+    const ops = inOrder(await inTurns(runtime.clock, difference(server.catalogReader, stream, wanted)));
     await this.#apply(at, ops, { ...cursor, contact, compared: this.#now() });
   }
 
@@ -237,7 +237,7 @@ export class Replica {
     const { server, settings, runtime } = this.#options;
     const changes = batch.changes();
     if (changes.some(affectsOtherRows)) return false;
-    const ops = inOrder(await inTurns(runtime.clock, operationsOf(changes, settings, server.catalog)));
+    const ops = inOrder(await inTurns(runtime.clock, operationsOf(changes, settings, server.catalogReader)));
     await this.#apply(at, ops, { ...known, ...batch.cursor, contact: batch.isLast ? contact : known.contact });
     return true;
   }
@@ -271,7 +271,8 @@ export class Replica {
   async #removals(streams: readonly Stream[]): Promise<readonly TxnOp[]> {
     const { server, runtime } = this.#options;
     const all: (readonly TxnOp[])[] = [];
-    for (const stream of streams) all.push(inOrder(await inTurns(runtime.clock, difference(server.catalog, stream, new Map()))));
+    for (const stream of streams)
+      all.push(inOrder(await inTurns(runtime.clock, difference(server.catalogReader, stream, new Map()))));
     return all.flat();
   }
 

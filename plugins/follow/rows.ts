@@ -1,5 +1,5 @@
 /** Turns the origin's changes into the operations that give this server's catalog the same rows. */
-import { type Catalog, caseInsensitiveKey, foldCase } from "../../core/agent/extension.ts";
+import { type CatalogReader, caseInsensitiveKey, foldCase } from "../../core/agent/extension.ts";
 import {
   type Change,
   emptyBytes,
@@ -58,13 +58,13 @@ export function affectsOtherRows({ Kind: kind, Before: before, After: after }: W
 }
 
 /** A check keeps the former name of a renamed service, so its name alone cannot select it. */
-function hasServiceOf(catalog: Catalog, { Node: node, ServiceID: serviceId }: Wire): boolean {
+function hasServiceOf(catalog: CatalogReader, { Node: node, ServiceID: serviceId }: Wire): boolean {
   const { answer } = catalog.evaluate<"nodeServices">({ kind: "nodeServices", node });
   return answer?.services.some(({ id }) => caseInsensitiveKey(id) === caseInsensitiveKey(serviceId)) === true;
 }
 
 /** The last state of each changed row. Applying it twice does no harm. A state has no `held`. */
-export function* operationsOf(changes: readonly WireChange[], settings: FollowSettings, held?: Catalog): Steps<Operations> {
+export function* operationsOf(changes: readonly WireChange[], settings: FollowSettings, held?: CatalogReader): Steps<Operations> {
   const operations: Operations = new Map();
   for (const { Kind: kind, Before: before, After: after } of changes) {
     yield;
@@ -79,7 +79,7 @@ export function* operationsOf(changes: readonly WireChange[], settings: FollowSe
 }
 
 /** The operations that turn the stream's rows in `catalog` into `wanted`. */
-export function* difference(catalog: Catalog, stream: Stream, wanted: Operations): Steps<Operations> {
+export function* difference(catalog: CatalogReader, stream: Stream, wanted: Operations): Steps<Operations> {
   const operations: Operations = new Map();
   for (const [id, op] of wanted) {
     yield;
@@ -152,7 +152,7 @@ function isHeld(op: TxnOp, held: TxnOp): boolean {
 }
 
 /** The operation that sets a record of the origin. Undefined if the record is not selected. */
-function settingOf(kind: string, wire: Wire, { kvPrefixes, services }: FollowSettings, held?: Catalog): TxnOp | undefined {
+function settingOf(kind: string, wire: Wire, { kvPrefixes, services }: FollowSettings, held?: CatalogReader): TxnOp | undefined {
   const isSelected = (service: string) => services.includes("*") || services.includes(foldCase(service));
   if (kind === "key") return kvPrefixes.some((prefix) => wire.Key.startsWith(prefix)) ? keyOf(wire) : undefined;
   if (kind === "node") return nodeOf(wire);

@@ -1,17 +1,14 @@
 /** The calls of a client agent. */
-import { firstByte } from "../../core/agent/extension.ts";
+import { firstByte, type Http2, type Http2Stream, type WriteOptions } from "../../core/agent/internal.ts";
 import {
-  AgentError,
   abortWith,
+  AgentError,
   type Bytes,
   type ByteStream,
   type Clock,
   type ErrorCode,
   hasErrorCode,
-  type Http2,
-  type Http2Stream,
   type Millis,
-  type WriteOptions,
   withTimeout,
 } from "../../core/plugin/mod.ts";
 import { code, contentType, framed, headerIn, messagesOf, tokenHeader } from "./grpc.ts";

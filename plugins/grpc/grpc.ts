@@ -1,5 +1,6 @@
 /** gRPC over HTTP/2: messages with their lengths, and the status that ends a call. */
-import { AgentError, type Bytes, concat, type Cancel, type Http2Headers, type Http2Stream } from "../../core/plugin/mod.ts";
+import type { Http2Headers, Http2Stream } from "../../core/agent/internal.ts";
+import { AgentError, type Bytes, type Cancel, concat } from "../../core/plugin/mod.ts";
 
 export const code = {
   ok: 0,

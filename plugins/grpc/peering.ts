@@ -2,22 +2,24 @@
  * Cluster peering is left out, but an agent of Consul asks about it for each sidecar, again and
  * again. So these methods say that there is nothing, and block like queries that never change.
  */
-import type { ServerContext } from "../../core/agent/extension.ts";
 import {
   type AclApi,
+  below,
+  type Caller,
+  type Random,
+  type ServerContext,
+  waitOf,
+  whilePermissionsLast,
+} from "../../core/agent/internal.ts";
+import {
   type AgentApi,
   AgentError,
   type Bytes,
-  type Caller,
   type Clock,
   emptyBytes,
   type Millis,
-  type Permission,
   parseDuration,
-  type Random,
-  below,
-  waitOf,
-  whilePermissionsLast,
+  type Permission,
 } from "../../core/plugin/mod.ts";
 import { type Call, framed, type Method, ok, tokenHeader } from "./grpc.ts";
 import { peeringRequest, trustBundleResponse } from "./messages.ts";

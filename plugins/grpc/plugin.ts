@@ -10,7 +10,7 @@
  *
  * All of that is loaded with the first connection, so other agents pay nothing for it.
  */
-import { firstByte, leadershipTransfers, serverProtocols } from "../../core/agent/extension.ts";
+import { firstByte, leadershipTransfers, serverProtocols } from "../../core/agent/internal.ts";
 import type { ByteStream, Plugin } from "../../core/plugin/mod.ts";
 
 export const grpcPlugin: Plugin = {

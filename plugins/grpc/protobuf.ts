@@ -3,7 +3,7 @@
  * the same names. So records need no second set of encoders and decoders.
  */
 import { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
-import { depthMax, type Encodable, Fields, Float, Malformed, type Struct, type Value } from "../../core/agent/extension.ts";
+import { depthMax, type Encodable, Fields, Float, Malformed, type Struct, type Value } from "../../core/agent/internal.ts";
 import { type Bytes, emptyBytes, messageOf, text } from "../../core/plugin/mod.ts";
 
 /** The fields of a message, by their numbers. */

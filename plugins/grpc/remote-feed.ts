@@ -2,8 +2,18 @@
  * Fills a feed from another datacenter, by blocking queries. Servers of every version answer those,
  * and they share the connection and the failover of all other calls to that datacenter.
  */
-import { type Feed, keyOf, queryOf, readKey, replaced, type Subject } from "../../core/agent/extension.ts";
-import type { CheckedInstance, ReadOptions, SharedTurns, StoreApi } from "../../core/plugin/mod.ts";
+import {
+  type CheckedInstance,
+  type Feed,
+  keyOf,
+  queryOf,
+  readKey,
+  type ReadOptions,
+  replaced,
+  type SharedTurns,
+  type Subject,
+} from "../../core/agent/internal.ts";
+import type { StoreApi } from "../../core/plugin/mod.ts";
 
 /** Runs until the feed ends. The other datacenter checks the token. Rejects with its errors. */
 export async function fillFromRemote(

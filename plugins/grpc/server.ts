@@ -1,15 +1,12 @@
 /** Reads the request of each call, finds its method, and sends the status. */
-import { Malformed, type ServerContext } from "../../core/agent/extension.ts";
+import { FairSemaphore, type Http2, type Http2ServerStream, Malformed, type ServerContext } from "../../core/agent/internal.ts";
 import {
   AgentError,
   type Bytes,
   type ByteStream,
   type ErrorCode,
-  FairSemaphore,
-  type Http2,
-  type Http2ServerStream,
-  type Millis,
   messageOf,
+  type Millis,
   type PluginContext,
   utf8,
   withTimeout,

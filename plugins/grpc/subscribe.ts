@@ -7,20 +7,22 @@
  * A client that comes back with an index gets everything again.
  */
 import {
+  type AclApi,
   batchesOf,
   type ChangeEncoding,
-  type Ending,
-  type EventWriter,
   encodeCheckedInstance,
+  type Ending,
   enterpriseField,
+  type EventWriter,
   type Fields,
   type InstanceChange,
+  type LogIndex,
   type ServerContext,
   type Subject,
   Subscriptions,
   tokenForRemote,
-} from "../../core/agent/extension.ts";
-import { type AclApi, AgentError, type Bytes, type Clock, concat, type LogIndex } from "../../core/plugin/mod.ts";
+} from "../../core/agent/internal.ts";
+import { AgentError, type Bytes, type Clock, concat } from "../../core/plugin/mod.ts";
 import { type Call, code, framed, type Method, type Status } from "./grpc.ts";
 import { event, healthOp, serviceHealth, subscribeRequest, topic } from "./messages.ts";
 import { decodeMessage, encodeMessage } from "./protobuf.ts";

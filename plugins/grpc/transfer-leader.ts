@@ -1,6 +1,12 @@
 /** Both sides of `consul operator raft transfer-leader` at a client agent. */
-import { demandAll, permissionsTo } from "../../core/agent/extension.ts";
-import { type AclApi, type ClusterApi, rejected, type WriteOptions } from "../../core/plugin/mod.ts";
+import {
+  type AclApi,
+  type ClusterApi,
+  demandAll,
+  permissionsTo,
+  rejected,
+  type WriteOptions,
+} from "../../core/agent/internal.ts";
 import { callOnce, type Dialer } from "./client.ts";
 import { framed, type Method, ok, tokenHeader } from "./grpc.ts";
 import { transferLeaderRequest, transferLeaderResponse } from "./messages.ts";

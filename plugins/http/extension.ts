@@ -1,6 +1,5 @@
 /**
- * `proconsul/http`: how a plugin adds a route to the HTTP API, and how it uses that API without a
- * socket. Other plugins must not import anything else from this folder.
+ * `proconsul/http`: how a plugin adds a route to the HTTP API.
  *
  * ```ts
  * context.extend(httpRoutes, {
@@ -12,74 +11,11 @@
  */
 
 // Routes and middleware.
-export * from "./route.ts";
-export { type HttpMiddleware, honoRoute, httpMiddleware } from "./hono.ts";
+export { type HttpReply, type HttpRequest, httpRoutes, type Route } from "./route.ts";
+export { honoRoute, type HttpMiddleware, httpMiddleware } from "./hono.ts";
 
-// The caller of a request, and what the configuration allows it.
-export { callerOf, isBlocked, mayWrite } from "./access.ts";
+// Requests and replies, with Consul's parameters and headers.
 export { readToken } from "./token.ts";
-
-// The parameters and headers of a request, as Consul reads them.
-export { acceptsGzip } from "./gzip.ts";
-export {
-  isPretty,
-  readDatacenter,
-  readEnable,
-  readParameters,
-  type ReadParameters,
-  refuseNamespace,
-  parseWriteOptions,
-} from "./query.ts";
-export { requiredName } from "./routes/selection.ts";
-
-// Request bodies: Go's types, and the values of decoded fields.
-export * from "../../core/go/json-decode.ts";
-export {
-  decodeOrRefuse,
-  fields,
-  flag,
-  jsonBodyBytesMax,
-  list,
-  number,
-  readBody,
-  stringMap,
-  textOf,
-  textsOf,
-} from "./bodies.ts";
-
-// Reads. `serveShared` answers blocking queries, and renders once for all who ask the same.
-export { cacheControlOf, cacheHeaders } from "./cache.ts";
-export { apiContext, type ApiContext, notBlocking, serveShared } from "./context.ts";
-export {
-  effectiveConsistency,
-  joined,
-  metaHeaders,
-  rendered,
-  type RenderedBody,
-  renderedList,
-  renderedObject,
-  renderers,
-  unknownMeta,
-  withoutIndex,
-} from "./shared.ts";
-export { emptyList } from "./routes/empty-lists.ts";
-export { translation } from "./routes/translate.ts";
-
-// Replies and errors.
-export * from "./reply.ts";
-export { logError } from "./log.ts";
-
-// JSON as Go writes it.
-export {
-  jsonArray,
-  jsonInOrder,
-  jsonObjectPieces,
-  type JsonParts,
-  jsonString,
-  jsonStringMap,
-  jsonValue,
-  listParts,
-} from "../../core/go/json-write.ts";
-export { runsJson } from "./routes/since.ts";
-export { checkJson, nodeJson, nodeServiceJson } from "./shapes.ts";
-export { timeJson, zeroTime } from "./times.ts";
+export { isPretty, parseWriteOptions } from "./query.ts";
+export { jsonReply } from "./reply.ts";
+export { serveQuery } from "./serve-query.ts";

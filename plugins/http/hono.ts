@@ -44,6 +44,7 @@ export function honoRoute(
   };
 }
 
+/** Hono middleware, and the paths of the HTTP API that it wraps. */
 export interface HttpMiddleware {
   /** A pattern of Hono, such as "/v1/kv/*". Default: all paths. */
   readonly path?: string;

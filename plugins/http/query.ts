@@ -165,6 +165,7 @@ function isDefault(name: string | undefined): boolean {
   return name === undefined || name === "" || name === "default";
 }
 
+/** True if JSON for this request should be indented: with `?pretty`, and in dev mode. */
 export function isPretty(request: HttpRequest, agent: AgentApi): boolean {
   return agent.config.devMode || request.query.has("pretty");
 }

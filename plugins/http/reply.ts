@@ -35,7 +35,10 @@ export function emptyReply(status = 200, headers: readonly string[] = []): HttpR
   return { status, headers, body: emptyBytes };
 }
 
-/** `json` must be compact. With `pretty` it is indented and ends with a line break. */
+/**
+ * Makes a reply from compact JSON text. With `pretty` it is indented and ends with a line break.
+ * `headers` has names and values in turn.
+ */
 export function jsonReply(json: string, pretty: boolean, status = 200, headers: readonly string[] = []): HttpReply {
   return { status, headers: headers.length === 0 ? jsonHeaders : [...jsonHeaders, ...headers], body: jsonBody(json, pretty) };
 }

@@ -75,7 +75,7 @@ export interface Route {
   readonly methods: readonly Method[];
   /** By default a page is open, a GET needs agent:read, and other methods need agent:write. */
   readonly needs?: Needs;
-  /** The type as which `handle` decodes a JSON body. It serves only for /v1/openapi.json. */
+  /** @unstable The type as which `handle` decodes a JSON body, for /v1/openapi.json. */
   readonly body?: GoType | undefined;
   /**
    * Replies of kind "api", the default, are compressed if the client accepts that, and

@@ -6,7 +6,10 @@ interface Headed {
 
 const bearer = /^bearer +(\S+)/i;
 
-/** Looks at `?token` first, then at `X-Consul-Token`, then at `Authorization: Bearer`. */
+/**
+ * Returns the ACL secret of a request, or undefined if it has none. Looks at `?token` first, then
+ * at `X-Consul-Token`, then at `Authorization: Bearer`.
+ */
 export function readToken(
   request: Headed & { readonly query: { get(name: string): string | null | undefined } },
 ): string | undefined {

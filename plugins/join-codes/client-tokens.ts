@@ -6,10 +6,11 @@ import {
   foldCase,
   type JoinCodeUse,
   newAgentToken,
+  rejected,
   type ServerContext,
   type TokenRecord,
-} from "../../core/agent/extension.ts";
-import { type AgentConfig, type Clock, type Crypto, rejected } from "../../core/plugin/mod.ts";
+} from "../../core/agent/internal.ts";
+import type { AgentConfig, Clock, Crypto } from "../../core/plugin/mod.ts";
 
 interface ClientTokensOptions extends Pick<ServerContext, "catalog" | "store" | "members"> {
   readonly clock: Clock;

@@ -11,6 +11,7 @@
 import {
   type ConfigDefaultsContext,
   createKeyPair,
+  type FileStore,
   type Grant,
   type JoinCode,
   type KeyPair,
@@ -20,8 +21,8 @@ import {
   refuseCodesAmong,
   type Setting,
   type Settings,
-} from "../../core/agent/extension.ts";
-import { type FileStore, type Host, text, utf8 } from "../../core/plugin/mod.ts";
+} from "../../core/agent/internal.ts";
+import { type Host, text, utf8 } from "../../core/plugin/mod.ts";
 import { isOwnAddress, placement } from "./placement.ts";
 import { type EnrollRuntime, redeem } from "./redeem.ts";
 import { type Needs, needsOf, securitySettings } from "./security.ts";

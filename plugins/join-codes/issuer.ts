@@ -1,18 +1,20 @@
 /** A server as the issuer of join codes. The log decides who gets the last use. */
 import {
+  type AclApi,
   createCode,
   demandAll,
   type Denial,
   derive,
+  type EnrollmentRejection,
   type Grant,
   grantedServersMax,
   isHostName,
+  type JoinCodeCommand,
   type JoinCodeRecord,
   type JoinCodeTerms,
   type JoinCodeUse,
   listed,
   type ListedJoinCode,
-  type EnrollmentRejection,
   openRequest,
   type ProvenRequest,
   type RedeemAnswer,
@@ -21,16 +23,14 @@ import {
   serverOf,
   termsFault,
   withUse,
-} from "../../core/agent/extension.ts";
+} from "../../core/agent/internal.ts";
 import {
-  type AclApi,
   type Address,
   type AgentApi,
   AgentError,
   type Clock,
   type Crypto,
   formatAddress,
-  type JoinCodeCommand,
   type Logger,
 } from "../../core/plugin/mod.ts";
 import { ClientTokens } from "./client-tokens.ts";

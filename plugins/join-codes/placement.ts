@@ -2,19 +2,16 @@
  * Chooses a new agent's bind address. On the issuer's own machine, where people try things out, it
  * also chooses ports and a name that the agents there do not have.
  */
-import { defaultSettings, isOnLoopback, type Issuer, type Settings } from "../../core/agent/extension.ts";
 import {
-  type Address,
-  AgentError,
-  type Host,
-  inNetworks,
-  type Millis,
+  defaultSettings,
+  isOnLoopback,
+  type Issuer,
   parseHttpUrl,
   parseUnmappedIp,
+  type Settings,
   specialNetworks,
-  type Streams,
-  toHex,
-} from "../../core/plugin/mod.ts";
+} from "../../core/agent/internal.ts";
+import { type Address, AgentError, type Host, inNetworks, type Millis, type Streams, toHex } from "../../core/plugin/mod.ts";
 import type { EnrollRuntime } from "./redeem.ts";
 
 const portKeys = ["ports.http", "ports.dns", "ports.server", "ports.serf_lan", "ports.serf_wan"];

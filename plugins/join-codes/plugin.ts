@@ -13,18 +13,18 @@ import {
   permissionsTo,
   rpcMethods,
   termsFault,
-} from "../../core/agent/extension.ts";
+} from "../../core/agent/internal.ts";
 import { AgentError, parseDuration, type Permission, type Plugin, type PluginContext } from "../../core/plugin/mod.ts";
 import {
   emptyReply,
+  HttpError,
   type HttpRequest,
   httpRoutes,
   isPretty,
   jsonReply,
-  HttpError,
-  type Route,
   parseWriteOptions,
-} from "../http/extension.ts";
+  type Route,
+} from "../http/internal.ts";
 import { enroll } from "./enroll.ts";
 import { ServerIssuer } from "./issuer.ts";
 import { createCall, joinCodeMethods, listCall, permissionsToCreate, revokeCall } from "./wire.ts";

@@ -4,17 +4,17 @@ import {
   type Denial,
   describeIssuer,
   type Enrollment,
+  type EnrollmentRejection,
   firstByte,
   type Grant,
   isOnLoopback,
-  type EnrollmentRejection,
   openAnswer,
   redeemPath,
   type RedeemRequest,
   refuse,
   RpcClient,
   sealRequest,
-} from "../../core/agent/extension.ts";
+} from "../../core/agent/internal.ts";
 import {
   type Address,
   AgentError,

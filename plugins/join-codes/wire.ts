@@ -9,7 +9,7 @@ import {
   type RedeemRequest,
   type RpcMethod,
   writeCall,
-} from "../../core/agent/extension.ts";
+} from "../../core/agent/internal.ts";
 import type { JsonObject, Permission } from "../../core/plugin/mod.ts";
 import type { CreatedJoinCode, ServerIssuer } from "./issuer.ts";
 

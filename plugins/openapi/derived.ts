@@ -1,7 +1,7 @@
 /** Derives schemas from the types with which the agent decodes bodies and writes config entries. */
 import type { Shape } from "../../core/connect/entry-shapes.ts";
 import type { JsonObject } from "../../core/plugin/mod.ts";
-import type { GoType } from "../http/extension.ts";
+import type { GoType } from "../http/internal.ts";
 import type { DecodedBody } from "./operation.ts";
 import * as json from "./schema.ts";
 import { list, map, orNull, pointerTo, type Schema } from "./schema.ts";

@@ -1,7 +1,7 @@
 /** Joins the route table with the descriptions of the topics. */
 import type { JsonObject } from "../../core/plugin/mod.ts";
+import type { Method, Route } from "../http/internal.ts";
 import { proconsulVersion } from "../../core/version.ts";
-import type { Method, Route } from "../http/extension.ts";
 import { BodySchemas } from "./derived.ts";
 import { type Answer, all, type Content, jsonType, noAcl, type Operation, pretty, type Topic, text } from "./operation.ts";
 import { anything, component, components, pointerTo, string } from "./schema.ts";

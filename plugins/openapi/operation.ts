@@ -1,6 +1,6 @@
 /** The form in which topics describe operations, and the parameters and headers that they share. */
 import type { JsonObject } from "../../core/plugin/mod.ts";
-import type { Method } from "../http/extension.ts";
+import type { Method } from "../http/internal.ts";
 import { boolean, component, duration, type Field, oneOf, pointerTo, type Schema, string, strings, uint64 } from "./schema.ts";
 
 export interface Topic {

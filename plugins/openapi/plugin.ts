@@ -12,7 +12,7 @@
  * route, an answer or a permission differs from its description.
  */
 import type { Plugin } from "../../core/plugin/mod.ts";
-import { httpRoutes, isPretty, jsonBody, jsonHeaders, routeTable, type SharedReply } from "../http/extension.ts";
+import { httpRoutes, isPretty, jsonBody, jsonHeaders, routeTable, type SharedReply } from "../http/internal.ts";
 
 export const openapiPlugin: Plugin = {
   name: "openapi",

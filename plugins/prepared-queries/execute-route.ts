@@ -1,26 +1,22 @@
 /** /v1/query/NAME/execute and /explain. Neither blocks, and both repeat their meta in the body. */
 import {
-  type Executed,
-  type Execution,
-  executionKey,
-  foundQuery,
-  type QueryExecutor,
-  queryFields,
-} from "../../core/agent/extension.ts";
-import {
   atoi,
   type CacheMeta,
   type CheckedInstance,
   type Consistency,
+  type Executed,
+  type Execution,
+  executionKey,
   formatIp,
-  inTurns,
-  parseBool,
-  parseSocketIp,
+  foundQuery,
   parseUnmappedIp,
+  type QueryExecutor,
+  queryFields,
   type ReadMeta,
   type ReadOptions,
   rejected,
-} from "../../core/plugin/mod.ts";
+} from "../../core/agent/internal.ts";
+import { inTurns, parseBool, parseSocketIp } from "../../core/plugin/mod.ts";
 import {
   type ApiContext,
   cacheControlOf,
@@ -45,7 +41,7 @@ import {
   readParameters,
   type ReadParameters,
   translation,
-} from "../http/extension.ts";
+} from "../http/internal.ts";
 
 /** Every agent can decode a limit up to this one. */
 const limitMax = 2 ** 31 - 1;

@@ -9,23 +9,18 @@ import {
   type Execution,
   foundQuery,
   listedDatacenters,
+  type Metrics,
   type PreparedQuery,
+  type Random,
+  type ReadOptions,
   type Rpc,
   type ServerContext,
   type ServiceQuery,
-  tokenForRemote,
-} from "../../core/agent/extension.ts";
-import {
-  type Clock,
-  inTurns,
-  type Logger,
-  messageOf,
-  type Metrics,
-  type Random,
-  type ReadOptions,
   shuffle,
   sorted,
-} from "../../core/plugin/mod.ts";
+  tokenForRemote,
+} from "../../core/agent/internal.ts";
+import { type Clock, inTurns, type Logger, messageOf } from "../../core/plugin/mod.ts";
 import { type Asker, type Extent, executeCall, executeRemoteCall, type ExecutionHandler } from "./wire.ts";
 
 export interface ServerExecutorOptions {

@@ -5,9 +5,9 @@
  *
  *   routes.ts, DNS ──► on a server: executor.ts ◄── wire.ts ◄── client agents, other datacenters
  */
-import { authorizeRequest, type QueryExecutor, queryExecutors, rpcMethods } from "../../core/agent/extension.ts";
+import { authorizeRequest, type QueryExecutor, queryExecutors, rpcMethods } from "../../core/agent/internal.ts";
 import type { Plugin } from "../../core/plugin/mod.ts";
-import { apiContext, httpRoutes } from "../http/extension.ts";
+import { apiContext, httpRoutes } from "../http/internal.ts";
 import { ServerExecutor } from "./executor.ts";
 import { queryRoutes } from "./routes.ts";
 import { executeCall, executionMethods } from "./wire.ts";

@@ -7,7 +7,7 @@ import {
   queryById,
   queryFields,
   queryFrom,
-} from "../../core/agent/extension.ts";
+} from "../../core/agent/internal.ts";
 import { AgentError } from "../../core/plugin/mod.ts";
 import {
   type ApiContext,
@@ -24,6 +24,7 @@ import {
   logError,
   map,
   otherMethodReply,
+  parseWriteOptions,
   readBody,
   readParameters,
   rendered,
@@ -35,8 +36,7 @@ import {
   struct,
   uint64,
   unknownMeta,
-  parseWriteOptions,
-} from "../http/extension.ts";
+} from "../http/internal.ts";
 import { execute, explain, type QueryContext, readExecution } from "./execute-route.ts";
 
 const failover = struct("structs.QueryDatacenterOptions", {

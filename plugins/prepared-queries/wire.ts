@@ -1,5 +1,6 @@
 /** PreparedQuery.Execute, and ExecuteRemote, with which a server fails over. */
 import {
+  type CheckedInstance,
   decodeCheckedInstance,
   decodeQuery,
   decodeQueryMeta,
@@ -13,12 +14,13 @@ import {
   Fields,
   type ListCall,
   type PreparedQuery,
+  type ReadOptions,
   requestDatacenter,
   type RpcHandler,
   type RpcMethod,
   type Struct,
-} from "../../core/agent/extension.ts";
-import { type AgentConfig, type CheckedInstance, type Clock, inTurns, type ReadOptions } from "../../core/plugin/mod.ts";
+} from "../../core/agent/internal.ts";
+import { type AgentConfig, type Clock, inTurns } from "../../core/plugin/mod.ts";
 
 /** The agent that was asked first. "_agent" stands for its node. */
 export type Asker = Pick<AgentConfig, "nodeName" | "datacenter">;

@@ -1,30 +1,30 @@
 /** The end of a repair's way: the agent that owns the service or the check. */
 import {
+  actionOf,
+  caseInsensitiveKey,
   checkPermission,
   confirmingRemoval,
-  caseInsensitiveKey,
+  goQuote,
   keepFront,
   nodePermission,
+  ownRequest,
+  type Repair,
+  type Repaired,
   type Rpc,
   servicePermission,
   tokenOf,
-} from "../../core/agent/extension.ts";
+} from "../../core/agent/internal.ts";
 import {
   type AgentApi,
   type AgentConfig,
   AgentError,
-  actionOf,
-  hasErrorCode,
-  goQuote,
-  type Logger,
-  ownRequest,
-  type Permission,
-  type Repair,
-  type Repaired,
   deepEqual,
+  hasErrorCode,
+  type Logger,
+  type Permission,
   unreachable,
 } from "../../core/plugin/mod.ts";
-import { isBlocked, mayWrite } from "../http/extension.ts";
+import { isBlocked, mayWrite } from "../http/internal.ts";
 
 export interface Owner {
   readonly agent: AgentApi;

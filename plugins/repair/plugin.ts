@@ -1,29 +1,28 @@
 /** /v1/agent/on/NODE/: some requests of /v1/agent/, carried out by the agent NODE. */
-import { memberCallHandlers, rpcMethods } from "../../core/agent/extension.ts";
 import {
-  type AgentApi,
-  inNetworks,
+  memberCallHandlers,
   ownRequest,
-  type Plugin,
   parseUnmappedIp,
   type Repair,
   repairApi,
   repairKinds,
-} from "../../core/plugin/mod.ts";
+  rpcMethods,
+} from "../../core/agent/internal.ts";
+import { type AgentApi, inNetworks, type Plugin } from "../../core/plugin/mod.ts";
 import {
   blockedReply,
+  HttpError,
   type HttpReply,
   type HttpRequest,
   httpRoutes,
   isBlocked,
   isPretty,
   jsonReply,
-  HttpError,
+  parseWriteOptions,
   readEnable,
   refuseNamespace,
   runsJson,
-  parseWriteOptions,
-} from "../http/extension.ts";
+} from "../http/internal.ts";
 import { Repairs } from "./repair.ts";
 import { redemptionMethod, repairMethod } from "./wire.ts";
 

@@ -5,21 +5,16 @@
  * can be redeemed once, and ends with the call that carries it. So it is of no further use to the
  * owner, or to anybody who overhears it. The number of calls bounds the number of proofs.
  */
-import { denial } from "../../core/agent/extension.ts";
 import {
-  type Authorizer,
   type AclApi,
-  type AgentError,
   actionOf,
+  type Authorizer,
   type Caller,
-  type Crypto,
-  hasErrorCode,
+  denial,
   type NodeId,
-  type Permission,
   type Repair,
-  deepEqual,
-  uuid,
-} from "../../core/plugin/mod.ts";
+} from "../../core/agent/internal.ts";
+import { type AgentError, type Crypto, deepEqual, hasErrorCode, type Permission, uuid } from "../../core/plugin/mod.ts";
 
 /** Stands in for the caller's token on the way from a server to the owner. */
 export interface Proof {

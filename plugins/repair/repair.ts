@@ -15,28 +15,21 @@
  *   wire.ts    the requests and replies
  */
 import {
-  type CallOutcome,
   callBytesMax,
+  type CallOutcome,
+  caseInsensitiveKey,
   decode,
   encode,
   Fields,
-  caseInsensitiveKey,
-  type ServerContext,
-} from "../../core/agent/extension.ts";
-import {
-  AgentError,
-  type Bytes,
-  type Crypto,
-  type ErrorCode,
-  hasErrorCode,
   goQuote,
   type Member,
-  type Millis,
   type Repair,
   type RepairApi,
   type Repaired,
+  type ServerContext,
   type WriteOptions,
-} from "../../core/plugin/mod.ts";
+} from "../../core/agent/internal.ts";
+import { AgentError, type Bytes, type Crypto, type ErrorCode, hasErrorCode, type Millis } from "../../core/plugin/mod.ts";
 import { type Owner, repairForOthers, repairHere } from "./owner.ts";
 import { type Proof, Proofs, type Redemption } from "./proofs.ts";
 import {

@@ -5,23 +5,19 @@
  */
 import {
   type Call,
+  type CheckRuns,
   Fields,
   Float,
   Malformed,
+  type Repair,
+  type Repaired,
+  repairKinds,
   type RpcMethod,
   type Struct,
   type Value,
   writeCall,
-} from "../../core/agent/extension.ts";
-import {
-  AgentError,
-  type CheckRuns,
-  type ErrorCode,
-  messageOf,
-  type Repair,
-  type Repaired,
-  repairKinds,
-} from "../../core/plugin/mod.ts";
+} from "../../core/agent/internal.ts";
+import { AgentError, type ErrorCode, messageOf } from "../../core/plugin/mod.ts";
 import type { Proof, Redemption } from "./proofs.ts";
 
 const methods = { carryOut: "Repair.CarryOut", redeem: "Repair.Redeem" };

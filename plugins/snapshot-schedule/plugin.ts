@@ -11,14 +11,13 @@ import {
   authorizeRequest,
   Fields,
   leaderRoutines,
-  permissionsTo,
   readCall,
   rpcMethods,
   type ServerContext,
   type SnapshotTarget,
   snapshotTargets,
 } from "../../core/agent/extension.ts";
-import { AgentError, type Lifecycle, type Plugin, type PluginContext } from "../../core/plugin/mod.ts";
+import { AgentError, type Lifecycle, type Permission, type Plugin, type PluginContext } from "../../core/plugin/mod.ts";
 import { httpRoutes, isPretty, jsonReply, parseWriteOptions } from "../http/extension.ts";
 import { folderTarget } from "./folder.ts";
 import { LastSuccess } from "./last-success.ts";
@@ -27,6 +26,7 @@ import { parseSettings, type Settings } from "./settings.ts";
 
 type Context = PluginContext<Settings | undefined>;
 
+const statusPermissions: readonly Permission[] = [{ resource: "operator", action: "read" }];
 const off = { Enabled: false, IntervalSeconds: 0, LastSuccess: null, LastError: "" };
 
 const statusCall = readCall("SnapshotSchedule.Status", {}, (reply) => new Fields(reply).text("JSON"));
@@ -43,7 +43,7 @@ export const snapshotSchedulePlugin: Plugin<Settings | undefined> = {
       methods: ["GET"],
       needs: "inside",
       async handle(request) {
-        const options = await authorizeRequest(agent, parseWriteOptions(request, agent), permissionsTo.inspect);
+        const options = await authorizeRequest(agent, parseWriteOptions(request, agent), statusPermissions);
         return jsonReply(await rpc.call(statusCall, options), isPretty(request, agent));
       },
     });
@@ -60,7 +60,7 @@ function setUpServer(context: Context, server: ServerContext): Lifecycle {
   const schedule =
     settings && new Schedule({ settings, server, runtime, logger, datacenter, last, open: () => openTarget(context, settings) });
 
-  const needs = () => permissionsTo.inspect;
+  const needs = () => statusPermissions;
   const status = async (): Promise<string> => {
     if (!server.raft.isLeader()) throw new AgentError("no-leader", { message: "No cluster leader" });
     return JSON.stringify((await schedule?.status()) ?? off);

@@ -7,13 +7,7 @@
  * leaders that share a target cannot leave two files for one interval. The name also has the ID of
  * the cluster, and a leader reads, replaces and removes no file without that ID.
  */
-import {
-  archiveBytesMax,
-  archiveIn,
-  type ServerContext,
-  type SnapshotTarget,
-  verifyArchive,
-} from "../../core/agent/extension.ts";
+import { archiveBytesMax, type ServerContext, type SnapshotTarget, verifySnapshotFile } from "../../core/agent/extension.ts";
 import {
   AgentError,
   abortWith,
@@ -169,7 +163,7 @@ export class Schedule {
       const now = this.#nameAt(runtime.clock.wall(), known);
       const unknown = this.#filesOf(known, names).findLast((name) => name > (success?.name ?? "") && name <= now);
       if (unknown === undefined) return known;
-      const { meta } = await this.#verify(await target.read(unknown, cancel));
+      const { meta } = await verifySnapshotFile(this.#options.runtime, await target.read(unknown, cancel));
       if (!this.#areOthers(meta?.servers)) return known;
       logger.log("warn", "other servers save snapshots with the ID of this cluster; taking a new ID", { name: unknown });
     }
@@ -199,25 +193,25 @@ export class Schedule {
 
   /** Whether the file is good, and was saved in this interval. */
   async #isCurrent(file: Bytes, start: EpochMillis): Promise<boolean> {
-    const { meta, fault } = await this.#verify(file);
+    const { meta, error: damage } = await verifySnapshotFile(this.#options.runtime, file);
     const savedAt = Number(meta?.id.split("-")[2]);
-    return fault === undefined && savedAt >= start && savedAt <= this.#options.runtime.clock.wall() + clockSkewMax;
+    return damage === undefined && savedAt >= start && savedAt <= this.#options.runtime.clock.wall() + clockSkewMax;
   }
 
   async #store(target: SnapshotTarget, name: string, cancel: Cancel): Promise<void> {
     await target.write(name, await this.#save(cancel), cancel);
-    const { meta, fault } = await this.#verify(await target.read(name, cancel));
+    const { meta, error: damage } = await verifySnapshotFile(this.#options.runtime, await target.read(name, cancel));
     // Both have listed the target before either wrote. The next attempt takes a new ID.
     if (this.#areOthers(meta?.servers))
       throw new AgentError("storage-failed", { message: `a copy of this cluster has replaced ${name}` });
-    if (fault === undefined) return;
+    if (damage === undefined) return;
     // A damaged file must not count among those that are retained.
     await this.#confirmLeadership(cancel);
     const kept = await target.remove(name, cancel).then(
       () => "",
       (error: unknown) => `. It was not removed: ${messageOf(error)}`,
     );
-    throw new AgentError("storage-failed", { message: `the target has damaged ${name}: ${fault}${kept}` });
+    throw new AgentError("storage-failed", { message: `the target has damaged ${name}: ${damage}${kept}` });
   }
 
   async #save(cancel: Cancel): Promise<Bytes> {
@@ -239,17 +233,6 @@ export class Schedule {
     }
     await this.#confirmLeadership(cancel);
     return concat(parts);
-  }
-
-  /** `fault` says why a restore would refuse the file, and is undefined if it is good. */
-  async #verify(file: Bytes) {
-    const { crypto, compression } = this.#options.runtime;
-    if (compression === undefined) return { meta: undefined, fault: "this runtime cannot decompress it" };
-    const { meta, refusal } = await verifyArchive(crypto, archiveIn(file, compression)).catch((refusal: unknown) => ({
-      meta: undefined,
-      refusal,
-    }));
-    return { meta, fault: refusal === undefined ? undefined : messageOf(refusal) };
   }
 
   /** A leader that was paused or cut off does not know yet that it was deposed. */

@@ -8,7 +8,7 @@ import {
   messageOf,
   type MetricListener,
   type Millis,
-  parseIp,
+  parseSocketIp,
   type Timer,
 } from "../../core/plugin/mod.ts";
 import { LineBatch, plainLine, taggedLine } from "./lines.ts";
@@ -53,7 +53,7 @@ export class StatsdSink {
    */
   async start(): Promise<void> {
     const { to, resolve } = this.#options;
-    if (parseIp(to.host) !== undefined) await this.#sendTo(to.host);
+    if (parseSocketIp(to.host) !== undefined) await this.#sendTo(to.host);
     else if (resolve !== undefined) void this.#follow(to.host, resolve);
   }
 

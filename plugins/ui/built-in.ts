@@ -3,7 +3,7 @@
  * may be cached forever. Every other path gets the HTML document.
  */
 import { type Bytes, fromBase64, utf8 } from "../../core/types/bytes.ts";
-import { acceptsGzip, type HttpReply } from "../http/extension.ts";
+import { acceptsGzip, type HttpReply } from "../http/internal.ts";
 import { type Bundle, bundle } from "./bundle.ts";
 import type { PageFacts } from "./facts.ts";
 import { fileReply, type PageRequest, refusal } from "./replies.ts";

@@ -18,7 +18,7 @@ import type { Logger } from "../../core/ports/telemetry.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { type WatchDefinition, watchDefinition } from "./definition.ts";
-import { type InnerApi, innerApi } from "../http/extension.ts";
+import { type InnerApi, innerApi } from "../http/internal.ts";
 import { RunningWatch } from "./running-watch.ts";
 
 export const watchesPlugin: Plugin = {

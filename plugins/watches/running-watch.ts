@@ -7,7 +7,7 @@ import { emptyBytes } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import type { WatchDefinition } from "./definition.ts";
 import { followState, type WatchAnswer } from "./watch.ts";
-import type { InnerApi } from "../http/extension.ts";
+import type { InnerApi } from "../http/internal.ts";
 import { type HandlerPorts, runHandler } from "./handlers.ts";
 
 export interface RunningWatchOptions {

@@ -3,12 +3,19 @@ import { readFileSync } from "node:fs";
 import { relative, resolve } from "node:path";
 import ts from "typescript";
 
+let entries;
+
 /**
  * Returns the entries of package.json, each with its `name`, its `comment` and its `groups` of
  * exports. A line comment between the exports of an entry begins a group. An export is an object of
  * `describe`, and the same object wherever it appears.
  */
 export function readEntries() {
+  entries ??= compileEntries();
+  return entries;
+}
+
+function compileEntries() {
   const { name, exports } = JSON.parse(readFileSync("package.json", "utf8"));
   const { config } = ts.readConfigFile("tsconfig.json", ts.sys.readFile);
   const { options } = ts.convertCompilerOptionsFromJson(config.compilerOptions, resolve("."));
@@ -24,7 +31,7 @@ export function readEntries() {
   return Object.keys(exports).map((path, at) => {
     const source = program.getSourceFile(files[at]);
     const groups = exportGroups(source, checker).map((group) => ({ ...group, exports: group.exports.map(declared) }));
-    return { name: name + path.slice(1), comment: withoutMarks(/^\/\*\*.*?\*\//s.exec(source.text)?.[0] ?? ""), groups };
+    return { name: name + path.slice(1), source, comment: withoutMarks(/^\/\*\*.*?\*\//s.exec(source.text)?.[0] ?? ""), groups };
   });
 }
 
@@ -86,7 +93,23 @@ export function commentOf(node) {
 
 const withoutMarks = (comment) => comment.replace(/^\/\*\*\s*|\s*\*\/$/g, "").replace(/^ *\* ?/gm, "");
 
+/** Such members are not promised. They stay in the .d.ts files, because others refer to them. */
+const isUnstable = (node) => node.jsDoc?.some((comment) => comment.getText().includes("@unstable")) === true;
+
+function withoutUnstableMembers(node) {
+  const { text } = node.getSourceFile();
+  let [kept, from] = ["", node.getStart()];
+  const visit = (child) => {
+    if (!isUnstable(child)) return void ts.forEachChild(child, visit);
+    kept += text.slice(from, child.pos);
+    from = child.end;
+  };
+  ts.forEachChild(node, visit);
+  return kept + text.slice(from, node.end);
+}
+
 const isPublic = (member) =>
+  !isUnstable(member) &&
   !(member.name !== undefined && ts.isPrivateIdentifier(member.name)) &&
   !(ts.getCombinedModifierFlags(member) & ts.ModifierFlags.Private);
 
@@ -103,14 +126,14 @@ function declarationText(node, checker) {
     const type = node.type?.getText() ?? checker.typeToString(checker.getTypeAtLocation(node), node, inferredTypeFormat);
     return `${ts.isVariableDeclaration(node) ? "const " : ""}${upTo((node.questionToken ?? node.name).end)}: ${type};`;
   }
-  return node.body === undefined ? node.getText() : `${upTo(node.body.getStart())};`;
+  return node.body === undefined ? withoutUnstableMembers(node) : `${upTo(node.body.getStart())};`;
 }
 
 const inferredTypeFormat = ts.TypeFormatFlags.NoTruncation | ts.TypeFormatFlags.UseAliasDefinedOutsideCurrentScope;
 
 /** The names of the types that the public part of a declaration mentions. */
 function typeNames(node) {
-  if (ts.isClassElement(node) && !isPublic(node)) return [];
+  if (isUnstable(node) || (ts.isClassElement(node) && !isPublic(node))) return [];
   const own = ts.isTypeReferenceNode(node) ? node.typeName : ts.isTypeQueryNode(node) ? node.exprName : undefined;
   const names = [own ?? (ts.isExpressionWithTypeArguments(node) ? node.expression : [])].flat();
   ts.forEachChild(node, (child) => {

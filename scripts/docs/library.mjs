@@ -6,9 +6,6 @@ import { anchor, code, fenced, fill, item, link, page } from "./markdown.mjs";
 
 export const libraryFolder = "docs/reference/library";
 
-/** Of this entry, only the declarations in this folder are shown. The others are listed by name. */
-const unstable = { entry: "proconsul/server", shownFolder: "core/plugin/" };
-
 const source = "the types of the package";
 const fileOf = ({ name }) => `${name.replace("proconsul/", "").replaceAll("/", "-")}.md`;
 const exportsOf = ({ groups }) => groups.flatMap((group) => group.exports);
@@ -36,24 +33,21 @@ function placesOf(entries) {
     const { keyword, name, file } = declaration;
     const taken = [...places.values()].some((other) => other.entry === entry && other.anchor === anchor(`${keyword} ${name}`));
     const heading = `${keyword} ${code(name)}${taken ? ` of ${file.split("/").at(-1)}` : ""}`;
-    const isShown = entry.name !== unstable.entry || file.startsWith(unstable.shownFolder);
-    places.set(declaration, { entry, heading, anchor: anchor(heading), isExported, isShown });
+    places.set(declaration, { entry, heading, anchor: anchor(heading), isExported });
   };
   for (const entry of entries) for (const declaration of exportsOf(entry)) place(declaration, entry, true);
   // A Map also visits the keys that are added meanwhile.
-  for (const [declaration, { entry, isShown }] of places)
-    if (isShown && entry.name !== unstable.entry) for (const used of declaration.uses()) place(used, entry, false);
+  for (const [declaration, { entry }] of places) for (const used of declaration.uses()) place(used, entry, false);
   return places;
 }
 
 function linkTo(declaration, places, from) {
   const place = places.get(declaration);
-  if (!place?.isShown) return code(declaration.name);
   return link(code(declaration.name), place.heading, place.entry === from ? "" : fileOf(place.entry));
 }
 
 function entryPage(entry, places) {
-  const isHere = (declaration) => places.get(declaration).entry === entry && places.get(declaration).isShown;
+  const isHere = (declaration) => places.get(declaration).entry === entry;
   const links = (declarations) => declarations.map((each) => linkTo(each, places, entry)).join(", ");
   const section = (declaration) => {
     const uses = declaration.uses().filter((used) => used !== declaration);

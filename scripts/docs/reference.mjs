@@ -9,6 +9,7 @@ import { configurationPage } from "./configuration.mjs";
 import { httpApiPage } from "./http-api.mjs";
 import { libraryFolder, libraryPages } from "./library.mjs";
 import { metricsPage } from "./metrics.mjs";
+import { pluginApiList } from "./plugin-api.mjs";
 
 /** `pages` resolves with the text of each file. A part owns all files in its `folder`. */
 export const parts = {
@@ -24,6 +25,7 @@ export const parts = {
     },
   },
   library: { pages: libraryPages, folder: libraryFolder },
+  api: { pages: pluginApiList },
 };
 
 /** The findings of the gate: files that differ from the code, or missing descriptions. */

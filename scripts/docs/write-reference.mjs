@@ -8,8 +8,9 @@ await runScript("reference", async () => {
   process.chdir(root);
   await installPackages({ dev: true });
   const { parts, surplusFiles } = await import("./reference.mjs");
-  const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(parts);
-  if (!names.every((name) => Object.hasOwn(parts, name))) throw new Error("usage: scripts/reference [agent] [library]");
+  // The list of the public interface must not change as a side effect.
+  const names = process.argv.length > 2 ? process.argv.slice(2) : ["agent", "library"];
+  if (!names.every((name) => Object.hasOwn(parts, name))) throw new Error("usage: scripts/reference [agent] [library] [api]");
   for (const name of names) {
     const pages = await parts[name].pages();
     for (const file of surplusFiles(parts[name], pages)) rmSync(file);

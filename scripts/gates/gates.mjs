@@ -64,6 +64,9 @@ export const gates = {
   library: {
     "the pages on the library are current": () => staleReference("library"),
   },
+  api: {
+    "the interface for plugins is small, documented, and equal to its list": () => staleReference("api"),
+  },
   imports: {
     "imports go down, and folders form no circle": async () =>
       run([await runtimePath("node"), depcruise, "--config", "scripts/imports.cjs", "core", "adapters", "plugins"]),

@@ -212,6 +212,16 @@ createAgent().then(async (agent) => {
 });`;
   const bundling = { bundle: true, absWorkingDir: app, logLevel: "silent" } as const;
 
+  it("exports openDiskStorage from proconsul/rendezvous", async () => {
+    const source = `import { createRendezvous, openDiskStorage } from "proconsul/rendezvous";
+const storage = await openDiskStorage(${JSON.stringify(temporaryFolder())});
+await storage.close();
+console.log(typeof createRendezvous);`;
+    writeFileSync(join(app, "disk.mjs"), source);
+    const { stdout, stderr } = await start(program, "disk.mjs");
+    assert.equal(stdout, "function\n", stderr);
+  });
+
   it("works by require", async () => {
     writeFileSync(join(app, "required.cjs"), required);
     const { stdout, stderr } = await start(program, "required.cjs");
@@ -235,7 +245,10 @@ createAgent().then(async (agent) => {
 
     for (const condition of ["browser", "workerd"])
       it(`bundles for ${condition} without a module of Node`, async () => {
-        const stdin = { contents: importing([".", "web", "edge", "plugin", "http", "client", "rendezvous"]), resolveDir: app };
+        const stdin = {
+          contents: importing([".", "web", "edge", "plugin", "http", "server", "features", "client", "rendezvous"]),
+          resolveDir: app,
+        };
         const { warnings } = await build({ ...bundling, stdin, write: false, platform: "neutral", conditions: [condition] });
         assert.deepEqual(warnings, []);
       });

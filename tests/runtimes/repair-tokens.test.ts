@@ -11,7 +11,7 @@ import { aclConfig, managementSecret, tokenWith } from "../support/acl.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { insist } from "../support/wait-limit.ts";
-import { repairApi } from "../../core/plugin/mod.ts";
+import { repairApi } from "../../core/plugin/plugin.ts";
 
 const agents: AgentHandle[] = [];
 /** The requests that have reached the gossip port of the owner. */

@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { createJiti } from "jiti/static";
 import * as plugin from "../../../core/plugin/mod.ts";
-import * as discovery from "../../../plugins/auto-join/extension.ts";
 import * as http from "../../../plugins/http/extension.ts";
 import * as server from "../../../core/agent/extension.ts";
 
@@ -16,7 +15,6 @@ const options = {
     "proconsul/plugin": plugin,
     "proconsul/http": http,
     "proconsul/server": server,
-    "proconsul/discovery": discovery,
   },
 };
 

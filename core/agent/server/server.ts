@@ -75,6 +75,7 @@ export class Server implements Role {
     this.cluster = components.cluster;
     this.rpc = new ServerRpc({ datacenter, acl, store: this.store, members, datacenters }, components.endpoints.handlers);
     this.server = {
+      catalogReader: catalog,
       catalog,
       store,
       raft,

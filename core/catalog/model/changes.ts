@@ -57,6 +57,7 @@ export type Effect<Kinds extends ChangeKind = Exclude<ChangeKind, "reset" | "rea
   };
 }[Kinds];
 
+/** One item of `agent.changes()`: a record before and after a write, or a marker of the stream. */
 export type Change = Effect<ChangeKind> & {
   /**
    * A reader that has handled this change goes on after this ID. It is "state" from a `reset`

@@ -45,6 +45,10 @@ export interface Merging {
   readonly mergesDefaults?: true;
 }
 
+/**
+ * A read of the replicated state, such as `{ kind: "kvGet", key: "a" }`. `kind` determines the type
+ * of the result.
+ */
 export type Query =
   | AclQuery
   | ConnectQuery

@@ -46,7 +46,7 @@ export interface Weights {
 }
 
 /** "" is a typical service. */
-export type ServiceKind = "" | "connect-proxy" | "mesh-gateway" | "terminating-gateway" | "ingress-gateway" | (string & {});
+type ServiceKind = "" | "connect-proxy" | "mesh-gateway" | "terminating-gateway" | "ingress-gateway" | (string & {});
 
 /** A service as it is registered, without its node. */
 export interface ServiceFields {

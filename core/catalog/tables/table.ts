@@ -158,7 +158,10 @@ function escaped(part: string): string {
   return part.replaceAll("\u0001", "\u0001\u0002").replaceAll("\0", "\u0001\u0001");
 }
 
-/** Makes a key of folded names. Use it to store a row and to look one up. */
+/**
+ * Joins names, such as those of a node and a service ID, into one opaque key. Two keys are equal if
+ * the catalog takes the names for the same.
+ */
 export function caseInsensitiveKey(first: string, second?: string, ...more: readonly string[]): string {
   if (second === undefined) return folded(first);
   const key = `${folded(first)}\0${folded(second)}`;

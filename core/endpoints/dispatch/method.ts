@@ -46,10 +46,18 @@ export interface ListCall<Item, Reply> extends Pick<Call<Reply>, "method" | "arg
   readonly result: (items: readonly Item[], others: Fields) => Reply;
 }
 
+/**
+ * Describes a call of the RPC method "Service.Method" for `rpc.call`. It carries the query options,
+ * and may be sent again after a failure. `result` decodes the reply, usually with {@link Fields}.
+ */
 export function readCall<Reply>(method: string, args: Struct, result: Call<Reply>["result"]): Call<Reply> {
   return { method, args, carries: "options", repeatable: true, result };
 }
 
+/**
+ * Like {@link readCall}, for a method with an effect. It carries the token but no query options,
+ * and is not repeated if a server may have carried it out.
+ */
 export function writeCall<Reply>(method: string, args: Struct, result: Call<Reply>["result"]): Call<Reply> {
   return { method, args, carries: "token", repeatable: false, result };
 }

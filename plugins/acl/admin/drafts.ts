@@ -4,11 +4,14 @@ import {
   type AclFields,
   type AclRow,
   checkNewRules,
+  formatDuration,
+  goQuote,
   hashed,
   idFault,
   isPrimary,
-} from "../../../core/agent/extension.ts";
-import { type AgentConfig, formatDuration, goQuote, inTurns, rejected, unreachable, uuid } from "../../../core/plugin/mod.ts";
+  rejected,
+} from "../../../core/agent/internal.ts";
+import { type AgentConfig, inTurns, unreachable, uuid } from "../../../core/plugin/mod.ts";
 import type { Logins } from "../login/login.ts";
 import { builtInPolicies, find, namePatterns, type RecordOptions } from "../records.ts";
 import { allowedCharacters, checkedSources } from "./sources.ts";

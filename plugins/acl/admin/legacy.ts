@@ -1,13 +1,15 @@
 /** Makes and lists the tokens of the API from before Consul 1.4. Throws with Consul's texts. */
 import {
   type AclFields,
+  type Blocking,
   checkNewRules,
   hiddenSecret,
   newToken,
   readKey,
+  rejected,
   type TokenRecord,
-} from "../../../core/agent/extension.ts";
-import { AgentError, type Blocking, inTurns, messageOf, rejected, type Steps, type StoreApi } from "../../../core/plugin/mod.ts";
+} from "../../../core/agent/internal.ts";
+import { AgentError, inTurns, messageOf, type Steps, type StoreApi } from "../../../core/plugin/mod.ts";
 import { type LegacyDraft, type LegacyToken, legacyTokens } from "../legacy.ts";
 import { find, managementToken, type RecordOptions } from "../records.ts";
 import type { AclResults } from "../requests.ts";

@@ -1,7 +1,7 @@
 /** Makes the token of a login. */
-import { type AclFields, newToken, unknownToken } from "../../../core/agent/extension.ts";
-import { AgentError, rejected, deepEqual } from "../../../core/plugin/mod.ts";
-import { jsonStringMap } from "../../http/extension.ts";
+import { type AclFields, newToken, rejected, unknownToken } from "../../../core/agent/internal.ts";
+import { AgentError, deepEqual } from "../../../core/plugin/mod.ts";
+import { jsonStringMap } from "../../http/internal.ts";
 import { find, findByName } from "../records.ts";
 import type { AclRequestOf } from "../requests.ts";
 import type { DraftOptions } from "./drafts.ts";

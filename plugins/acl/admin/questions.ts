@@ -2,24 +2,18 @@
  * Answers questions about a token's permissions. Those about another's token need "acl:read".
  */
 import {
+  type AclApi,
   anonymous,
+  type Caller,
   Callers,
   hasExpired,
   idFault,
   keepsTokens,
+  type NodeId,
   type ServerContext,
   type TokenRecord,
-} from "../../../core/agent/extension.ts";
-import {
-  type AclApi,
-  type AgentConfig,
-  AgentError,
-  type Caller,
-  inTurns,
-  type Millis,
-  type NodeId,
-  unreachable,
-} from "../../../core/plugin/mod.ts";
+} from "../../../core/agent/internal.ts";
+import { type AgentConfig, AgentError, inTurns, type Millis, unreachable } from "../../../core/plugin/mod.ts";
 import { AclExplainer } from "../explain.ts";
 import { noSuchAccessor, type Suggestion } from "../questions.ts";
 import { find, type RecordOptions } from "../records.ts";

@@ -1,6 +1,5 @@
 /** Checks the links and identities of a token or a role. Throws `rejected` with Consul's texts. */
-import { idLookupFault, type Link, type RuleSources, templates } from "../../../core/agent/extension.ts";
-import { goQuote, rejected } from "../../../core/plugin/mod.ts";
+import { goQuote, idLookupFault, type Link, rejected, type RuleSources, templates } from "../../../core/agent/internal.ts";
 import { find, findByName, type RecordOptions } from "../records.ts";
 
 /** For each kind of link or identity. All rules of a token are compiled in one turn. */

@@ -2,15 +2,18 @@
 import {
   type AclDraft,
   type AclFields,
+  formatDuration,
+  goQuote,
   hasExpired,
   hashed,
   idFault,
   idLookupFault,
   newToken,
+  rejected,
   type TokenRecord,
   unknownToken,
-} from "../../../core/agent/extension.ts";
-import { type EpochMillis, formatDuration, goQuote, type Millis, rejected } from "../../../core/plugin/mod.ts";
+} from "../../../core/agent/internal.ts";
+import type { EpochMillis, Millis } from "../../../core/plugin/mod.ts";
 import { find, findBySecret, type RecordOptions, reservedPrefix } from "../records.ts";
 import type { AclRequestOf } from "../requests.ts";
 import { checkedLinks, checkedSources } from "./sources.ts";

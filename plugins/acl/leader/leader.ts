@@ -9,7 +9,7 @@ import {
   type ServerContext,
   topics,
   type Unwatch,
-} from "../../../core/agent/extension.ts";
+} from "../../../core/agent/internal.ts";
 import { type AgentConfig, type Logger, messageOf, type Millis, type Timer } from "../../../core/plugin/mod.ts";
 import { builtInPolicies, find, findBySecret, managementToken, type RecordOptions } from "../records.ts";
 import type { AclReplicator } from "./replication.ts";

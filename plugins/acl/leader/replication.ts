@@ -13,21 +13,24 @@ import {
   type AclRecords,
   type AclRow,
   anonymous,
-  type ReplicationReadOptions,
   batchCall,
   type Call,
   changeOf,
-  type ReplicationRound,
   hashSecret,
   hiddenSecret,
   isPrimary,
+  type LogIndex,
+  type ReadOptions,
   Replication,
   type ReplicationOptions,
+  type ReplicationReadOptions,
+  type ReplicationRound,
   type ServerContext,
   type TokenRecord,
+  Turns,
   writeAll,
-} from "../../../core/agent/extension.ts";
-import { AgentError, type LogIndex, type ReadOptions, type StoreApi, Turns } from "../../../core/plugin/mod.ts";
+} from "../../../core/agent/internal.ts";
+import { AgentError, type StoreApi } from "../../../core/plugin/mod.ts";
 import { find, findByName, type RecordOptions } from "../records.ts";
 import type { AclReplication } from "../requests.ts";
 

@@ -5,12 +5,15 @@
 import {
   type AclFields,
   compileFilter,
+  filterBudget,
+  filtered,
+  goQuote,
   type Link,
   type Predicate,
   type RuleSources,
   serverPrefix,
-} from "../../../core/agent/extension.ts";
-import { AgentError, filterBudget, filtered, goQuote, messageOf, type Steps } from "../../../core/plugin/mod.ts";
+} from "../../../core/agent/internal.ts";
+import { AgentError, messageOf, type Steps } from "../../../core/plugin/mod.ts";
 import { namePatterns } from "../records.ts";
 import { type Facts, refuse, type Validator } from "./validator.ts";
 import { isIdentityName, templateFault } from "../admin/sources.ts";

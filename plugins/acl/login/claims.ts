@@ -1,5 +1,5 @@
 /** Checks the claims of a JWT whose signature is good, and turns them into facts. */
-import type { FieldTable } from "../../../core/agent/extension.ts";
+import type { FieldTable } from "../../../core/agent/internal.ts";
 import { type EpochMillis, isObject, type Json, type JsonObject, type Millis, type StringMap } from "../../../core/plugin/mod.ts";
 import { type Facts, refuse } from "./validator.ts";
 

@@ -1,15 +1,6 @@
 /** Asks the system behind an auth method for JSON. */
-import {
-  type Bytes,
-  goQuote,
-  isObject,
-  jsonBodyMax,
-  type JsonObject,
-  type Millis,
-  parseJson,
-  text,
-  utf8,
-} from "../../../core/plugin/mod.ts";
+import { goQuote, jsonBodyMax, parseJson } from "../../../core/agent/internal.ts";
+import { type Bytes, isObject, type JsonObject, type Millis, text, utf8 } from "../../../core/plugin/mod.ts";
 import { type LoginPorts, refuse } from "./validator.ts";
 
 const timeout: Millis = 10_000;

@@ -1,5 +1,6 @@
 /** Auth methods of the type "jwt": the bearer is a JSON Web Token that a known key has signed. */
-import { goQuote, type JsonObject, type Millis, type StringMap } from "../../../core/plugin/mod.ts";
+import { goQuote } from "../../../core/agent/internal.ts";
+import type { JsonObject, Millis, StringMap } from "../../../core/plugin/mod.ts";
 import { checkClaims, claimFields, type Expectations, factsOf } from "./claims.ts";
 import { objectIn } from "./fetch.ts";
 import { KeySet, keysMax } from "./key-set.ts";

@@ -1,5 +1,6 @@
 /** The keys that an issuer of JWTs publishes (RFC 7517), and replaces from time to time. */
-import { goQuote, isObject, type JsonObject, type Millis } from "../../../core/plugin/mod.ts";
+import { goQuote } from "../../../core/agent/internal.ts";
+import { isObject, type JsonObject, type Millis } from "../../../core/plugin/mod.ts";
 import { fetchJson } from "./fetch.ts";
 import { type LoginPorts, prefixed, refuse } from "./validator.ts";
 

@@ -1,5 +1,5 @@
 /** Auth methods of the type "kubernetes": the API server vouches for a service account. */
-import type { Field, FieldTable } from "../../../core/agent/extension.ts";
+import type { Field, FieldTable } from "../../../core/agent/internal.ts";
 import type { JsonObject, StringMap } from "../../../core/plugin/mod.ts";
 import { valueAt } from "./claims.ts";
 import { fetchJson } from "./fetch.ts";

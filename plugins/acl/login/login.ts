@@ -11,16 +11,8 @@
  * - The auth method alone chooses keys and addresses. A bearer's own hints are ignored.
  * - No setting names a file, and no error shows a bearer or the body of an answer.
  */
-import type { AclFields } from "../../../core/agent/extension.ts";
-import {
-  AgentError,
-  type Charge,
-  inTurns,
-  type JsonObject,
-  type Millis,
-  unauthenticatedShare,
-  TimeBudget,
-} from "../../../core/plugin/mod.ts";
+import { type AclFields, type Charge, TimeBudget, unauthenticatedShare } from "../../../core/agent/internal.ts";
+import { AgentError, inTurns, type JsonObject, type Millis } from "../../../core/plugin/mod.ts";
 import { bindAll, type BindingRule, type Bindings, checkRule, type StoredRule } from "./binding.ts";
 import { jwtValidator } from "./jwt.ts";
 import { kubernetesValidator } from "./kubernetes.ts";

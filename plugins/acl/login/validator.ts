@@ -1,6 +1,6 @@
 /** The part of a login that depends on the type of the auth method. */
-import type { FieldTable } from "../../../core/agent/extension.ts";
-import { AgentError, type Charge, type Runtime } from "../../../core/plugin/mod.ts";
+import type { Charge, FieldTable } from "../../../core/agent/internal.ts";
+import { AgentError, type Runtime } from "../../../core/plugin/mod.ts";
 
 export type LoginPorts = Pick<Runtime, "clock" | "httpClient">;
 

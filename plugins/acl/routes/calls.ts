@@ -1,6 +1,6 @@
 /** The way of a request to the administration of ACLs, and of its result back. */
-import type { Rpc } from "../../../core/agent/extension.ts";
-import { type Blocking, type Json, type LogIndex, waitOf } from "../../../core/plugin/mod.ts";
+import { type Blocking, type LogIndex, type Rpc, waitOf } from "../../../core/agent/internal.ts";
+import type { Json } from "../../../core/plugin/mod.ts";
 import {
   type ApiContext,
   type HttpReply,
@@ -10,7 +10,7 @@ import {
   jsonReply,
   metaHeaders,
   parseWriteOptions,
-} from "../../http/extension.ts";
+} from "../../http/internal.ts";
 import type { AclAdminApi, AclRequest } from "../requests.ts";
 
 export interface RouteContext extends ApiContext {

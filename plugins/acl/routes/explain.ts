@@ -1,12 +1,13 @@
 /**
  * Questions about a token's permissions: Consul's authorize, and our own explain and suggest.
  */
-import { resources } from "../../../core/agent/extension.ts";
-import { hasErrorCode, messageOf, readJson } from "../../../core/plugin/mod.ts";
+import { readJson, resources } from "../../../core/agent/internal.ts";
+import { hasErrorCode, messageOf } from "../../../core/plugin/mod.ts";
 import {
   callerOf,
   decodeAs,
   decodeOrRefuse,
+  HttpError,
   type HttpRequest,
   isPretty,
   jsonBodyBytesMax,
@@ -14,13 +15,12 @@ import {
   list,
   type Method,
   readDatacenter,
-  HttpError,
   type Route,
   slice,
   string,
   struct,
   textOf,
-} from "../../http/extension.ts";
+} from "../../http/internal.ts";
 import { noSuchAccessor, permissionOf, permissionsOf } from "../questions.ts";
 import type { AclQuestion } from "../requests.ts";
 import { perform, type RouteContext } from "./calls.ts";

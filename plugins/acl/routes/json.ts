@@ -2,21 +2,15 @@
 import {
   type AclRecords,
   type AclTable,
+  formatDuration,
+  goQuote,
+  JsonError,
+  readJson,
   type StructReader,
   type StructWriter,
   writeStruct,
-} from "../../../core/agent/extension.ts";
-import {
-  type Bytes,
-  type EpochMillis,
-  formatDuration,
-  goQuote,
-  type Json,
-  JsonError,
-  type JsonObject,
-  parseDuration,
-  readJson,
-} from "../../../core/plugin/mod.ts";
+} from "../../../core/agent/internal.ts";
+import { type Bytes, type EpochMillis, type Json, type JsonObject, parseDuration } from "../../../core/plugin/mod.ts";
 import {
   any,
   bool,
@@ -27,11 +21,11 @@ import {
   flag,
   type GoFields,
   type GoType,
+  HttpError,
   jsonValue,
   list,
   map,
   number,
-  HttpError,
   slice,
   string,
   struct,
@@ -40,7 +34,7 @@ import {
   timeJson,
   uint64,
   zeroTime,
-} from "../../http/extension.ts";
+} from "../../http/internal.ts";
 
 export function recordJson<Table extends AclTable>(table: Table, record: AclRecords[Table]): JsonObject {
   const written = writeStruct(table, record, jsonWriter);

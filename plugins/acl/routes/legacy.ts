@@ -1,7 +1,8 @@
 /** The ACL API from before Consul 1.4. routes.ts has its routes, and loads this on demand. */
-import { translateRules, unknownToken } from "../../../core/agent/extension.ts";
-import { inTurns, type LogIndex, messageOf, text, utf8, visitAll } from "../../../core/plugin/mod.ts";
+import { type LogIndex, translateRules, unknownToken, visitAll } from "../../../core/agent/internal.ts";
+import { inTurns, messageOf, text, utf8 } from "../../../core/plugin/mod.ts";
 import {
+  HttpError,
   type HttpReply,
   type HttpRequest,
   isPretty,
@@ -9,12 +10,11 @@ import {
   jsonInOrder,
   jsonReply,
   readParameters,
-  HttpError,
   string,
   struct,
   textReply,
   uint64,
-} from "../../http/extension.ts";
+} from "../../http/internal.ts";
 import { type LegacyDraft, legacyTokens, readLegacy, writeLegacy } from "../legacy.ts";
 import type { AclResults } from "../requests.ts";
 import { headersAt, perform, reply, type RouteContext, waitingOf } from "./calls.ts";

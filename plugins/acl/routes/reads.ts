@@ -6,11 +6,11 @@ import {
   type AclRecords,
   type AclTable,
   keepsTokens,
+  type QueryOf,
   readKey,
   type TokenRecord,
   withOneFilter,
-} from "../../../core/agent/extension.ts";
-import type { QueryOf } from "../../../core/plugin/mod.ts";
+} from "../../../core/agent/internal.ts";
 import {
   type ApiContext,
   type HttpReply,
@@ -26,7 +26,7 @@ import {
   rendered,
   serveShared,
   textReply,
-} from "../../http/extension.ts";
+} from "../../http/internal.ts";
 import { expansionCall, expansionOf } from "../expansion.ts";
 import type { RouteContext } from "./calls.ts";
 import { listedJson, recordJson } from "./json.ts";

@@ -1,18 +1,18 @@
 /** /v1/acl/: tokens, policies, roles, auth methods and binding rules; bootstrap and logins. */
-import { type AclDraft, type AclTable, readDraft, unknownToken } from "../../../core/agent/extension.ts";
+import { type AclDraft, type AclTable, readDraft, unknownToken } from "../../../core/agent/internal.ts";
 import { AgentError, type StringMap } from "../../../core/plugin/mod.ts";
 import {
+  HttpError,
   type HttpReply,
   type HttpRequest,
   jsonBodyBytesMax,
   type Method,
   readParameters,
-  HttpError,
   refuseNamespace,
   type Route,
   textReply,
   timeJson,
-} from "../../http/extension.ts";
+} from "../../http/internal.ts";
 import { writeReplication } from "../requests.ts";
 import { headersAt, perform, reply, type RouteContext, waitingOf } from "./calls.ts";
 import { aclExplainRoutes } from "./explain.ts";

@@ -1,18 +1,18 @@
 /** /v1/acl/templated-policies and /v1/acl/templated-policy/, which Consul has since 1.17. */
-import { type Template, templates } from "../../../core/agent/extension.ts";
+import { type Template, templates } from "../../../core/agent/internal.ts";
 import {
   type ApiContext,
+  HttpError,
   type HttpRequest,
   isPretty,
   jsonReply,
   type Method,
   readBody,
-  HttpError,
   type Route,
   string,
   struct,
   textOf,
-} from "../../http/extension.ts";
+} from "../../http/internal.ts";
 import { rulesText } from "../explain.ts";
 import { templateFault } from "../admin/sources.ts";
 

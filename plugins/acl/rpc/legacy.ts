@@ -8,11 +8,12 @@ import {
   type NamedHandler,
   readCall,
   refusing,
+  rejected,
   structs,
   type Value,
   writeCall,
-} from "../../../core/agent/extension.ts";
-import { type Clock, inTurns, rejected } from "../../../core/plugin/mod.ts";
+} from "../../../core/agent/internal.ts";
+import { type Clock, inTurns } from "../../../core/plugin/mod.ts";
 import { legacyTokens, readLegacy, writeLegacy } from "../legacy.ts";
 import type { AclAdminApi, AclResults, LegacyRequest } from "../requests.ts";
 import { metaAt } from "./reads.ts";

@@ -1,7 +1,7 @@
 /**
  * Questions about a token's permissions. ACL.Authorize is Consul's; the others are ours.
  */
-import { type Call, denialsPerTokenMax, Fields, type NamedHandler, readCall, type Value } from "../../../core/agent/extension.ts";
+import { type Call, denialsPerTokenMax, Fields, type NamedHandler, readCall, type Value } from "../../../core/agent/internal.ts";
 import { type Permission, unreachable } from "../../../core/plugin/mod.ts";
 import { type Explanation, permissionOf, permissionsOf, type Question, questionOf, type Suggestion } from "../questions.ts";
 import type { AclAdminApi, AclQuestion } from "../requests.ts";

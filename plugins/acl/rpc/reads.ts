@@ -10,19 +10,21 @@ import {
   encodeList,
   encodeQueryMeta,
   Fields,
+  type HandlerContext,
   hiddenSecret,
   keepsTokens,
+  type LogIndex,
   type NamedHandler,
   readHandler,
   readHandlers,
+  rejected,
   requestDatacenter,
   type RpcHandler,
-  type HandlerContext,
   type Struct,
   unknownToken,
   wireNames,
-} from "../../../core/agent/extension.ts";
-import { type Clock, inTurns, type LogIndex, rejected, utf8 } from "../../../core/plugin/mod.ts";
+} from "../../../core/agent/internal.ts";
+import { type Clock, inTurns, utf8 } from "../../../core/plugin/mod.ts";
 import { encodeExpansion, expansionOf } from "../expansion.ts";
 import type { AclAdminApi, GrantsSource } from "../requests.ts";
 

@@ -21,7 +21,7 @@ import {
   type Value,
   wireNames,
   writeCall,
-} from "../../../core/agent/extension.ts";
+} from "../../../core/agent/internal.ts";
 import { type Clock, unreachable } from "../../../core/plugin/mod.ts";
 import {
   type AclAdminApi,

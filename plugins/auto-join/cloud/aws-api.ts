@@ -1,6 +1,6 @@
 /** Calls of AWS's services, with Signature Version 4. */
 import { AwsV4Signer } from "aws4fetch";
-import type { Json, StringMap } from "../../../core/types/json.ts";
+import type { Json, StringMap } from "../../../core/plugin/mod.ts";
 import { badAnswer, type Caller, fetchBytes, type ProviderRequest, workFor } from "../request.ts";
 import { encodeForm, type Form, formHeaders, misconfigured, pageBytesMax, throttledBy } from "./cloud.ts";
 import { fieldAt } from "./fields.ts";

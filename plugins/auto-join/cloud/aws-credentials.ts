@@ -1,6 +1,5 @@
 /** Finds credentials in the same order as AWS's SDK for Go. A source that fails ends the search. */
-import type { Json } from "../../../core/types/json.ts";
-import type { DiscoveryOptions } from "../extension.ts";
+import type { DiscoveryOptions, Json } from "../../../core/plugin/mod.ts";
 import { type AwsCaller, type AwsCredentials, callAction } from "./aws-api.ts";
 import { containerRole, instanceRole } from "./aws-metadata.ts";
 import { currentProfileName, type Profile, readProfile } from "./aws-profiles.ts";

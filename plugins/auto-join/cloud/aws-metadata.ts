@@ -1,7 +1,5 @@
 /** The metadata services of EC2 (IMDS) and of containers. */
-import { inNetworks, parseUnmappedIp } from "../../../core/go/ip.ts";
-import type { Millis } from "../../../core/types/ids.ts";
-import type { Json } from "../../../core/types/json.ts";
+import { inNetworks, type Json, type Millis, parseSocketIp } from "../../../core/plugin/mod.ts";
 import { type Caller, fetchJson, fetchText, type ProviderRequest } from "../request.ts";
 import { isSwitchedOn } from "./aws-api.ts";
 import { misconfigured, urlOf } from "./cloud.ts";
@@ -40,7 +38,7 @@ export async function containerRole(caller: Caller): Promise<Json | undefined> {
 }
 
 function isPrivateWay({ protocol, hostname }: URL): boolean {
-  const ip = parseUnmappedIp(hostname.replace(/[[\]]/g, ""));
+  const ip = parseSocketIp(hostname.replace(/[[\]]/g, ""));
   return protocol === "https:" || hostname === "localhost" || (ip !== undefined && inNetworks(ip, containerAgents));
 }
 

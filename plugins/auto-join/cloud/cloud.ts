@@ -9,11 +9,7 @@
  *   aws-api.ts           signed calls, with aws-credentials.ts, aws-profiles.ts and aws-metadata.ts
  *   kubeconfig.ts        the way to Kubernetes' API server
  */
-import type { HttpClientResponse } from "../../../core/ports/mod.ts";
-import { text } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
-import type { Json } from "../../../core/types/json.ts";
-import type { Steps } from "../../../core/types/steps.ts";
+import { AgentError, type HttpClientResponse, type Json, type Steps, text } from "../../../core/plugin/mod.ts";
 import { badAnswer, type Caller, fetchJson, type ProviderRequest, workFor } from "../request.ts";
 import { fieldAt, listAt } from "./fields.ts";
 

@@ -1,9 +1,5 @@
 /** The places of this machine where clouds keep credentials. */
-import type { ProcessCommand } from "../../../core/ports/mod.ts";
-import { emptyBytes, text } from "../../../core/types/bytes.ts";
-import { messageOf } from "../../../core/types/errors.ts";
-import type { Millis } from "../../../core/types/ids.ts";
-import type { Json } from "../../../core/types/json.ts";
+import { emptyBytes, type Json, messageOf, type Millis, type ProcessCommand, text } from "../../../core/plugin/mod.ts";
 import { readCredential } from "../files.ts";
 import { need } from "../needs.ts";
 import type { Caller } from "../request.ts";

@@ -1,7 +1,7 @@
 /** Google's Application Default Credentials. */
 import { SignJWT } from "jose/jwt/sign";
 import { importPKCS8 } from "jose/key/import";
-import type { Json } from "../../../core/types/json.ts";
+import type { Json } from "../../../core/plugin/mod.ts";
 import { type Caller, fetchText, type ProviderRequest } from "../request.ts";
 import { type Form, misconfigured } from "./cloud.ts";
 import { textAt } from "./fields.ts";

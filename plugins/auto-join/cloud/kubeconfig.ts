@@ -1,7 +1,14 @@
 /** The way to Kubernetes' API server: from kubeconfig files, or from within a pod. */
-import { formatAddress } from "../../../core/ports/mod.ts";
-import { fromBase64, text, toBase64, utf8 } from "../../../core/types/bytes.ts";
-import { isObject, type Json, type StringMap } from "../../../core/types/json.ts";
+import {
+  formatAddress,
+  fromBase64,
+  isObject,
+  type Json,
+  type StringMap,
+  text,
+  toBase64,
+  utf8,
+} from "../../../core/plugin/mod.ts";
 import type { Caller, ProviderRequest } from "../request.ts";
 import { misconfigured } from "./cloud.ts";
 import { fieldAt, itemWith, listAt, textAt } from "./fields.ts";

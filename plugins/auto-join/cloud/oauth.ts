@@ -1,5 +1,5 @@
 /** Access tokens of OAuth 2 (RFC 6749). */
-import type { StringMap } from "../../../core/types/json.ts";
+import type { StringMap } from "../../../core/plugin/mod.ts";
 import { badAnswer, type Caller, fetchJson, type ProviderRequest } from "../request.ts";
 import { encodeForm, type Form, formHeaders } from "./cloud.ts";
 import { textAt } from "./fields.ts";

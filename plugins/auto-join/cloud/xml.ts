@@ -1,8 +1,6 @@
 /** The XML of AWS, as if it were JSON. */
 import { SaxesParser } from "saxes";
-import type { Bytes } from "../../../core/types/bytes.ts";
-import type { Json } from "../../../core/types/json.ts";
-import type { Steps } from "../../../core/types/steps.ts";
+import type { Bytes, Json, Steps } from "../../../core/plugin/mod.ts";
 
 const bytesPerStep = 8192;
 /** Elements and attributes together. */

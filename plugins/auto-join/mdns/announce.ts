@@ -1,12 +1,15 @@
 /** Answers the questions of other agents, and of tools such as `dig` and `avahi-browse`. */
 import dnsPacket, { type Answer, type RecordType } from "dns-packet";
-import { dnsRecordTypes } from "../../../core/dns/packets.ts";
-import type { NetworkAddress } from "../../../core/ports/host.ts";
-import type { Address, Runtime } from "../../../core/ports/mod.ts";
-import { RateLimit } from "../../../core/time/rate-limit.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
-import type { Cancel } from "../../../core/types/cancel.ts";
-import type { StringMap } from "../../../core/types/json.ts";
+import {
+  type Address,
+  type Bytes,
+  type Cancel,
+  dnsRecordTypes,
+  type NetworkAddress,
+  RateLimit,
+  type Runtime,
+  type StringMap,
+} from "../../../core/plugin/mod.ts";
 import { mdnsPort, openLinks } from "./mdns.ts";
 
 /** The limit for plain resolvers (RFC 6762, section 6.7). So short a lifetime needs no goodbye. */

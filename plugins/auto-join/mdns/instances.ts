@@ -1,13 +1,10 @@
 /** The instances of one service, put together from records that may come in several packets. */
-import { dnsRecordTypes } from "../../../core/dns/packets.ts";
-import type { DecodedDnsRecord } from "../../../core/dns/read-message.ts";
-import { type Address, formatAddress } from "../../../core/ports/mod.ts";
-import type { StringMap } from "../../../core/types/json.ts";
-import { isLoopback, isWithin, networksOf } from "./mdns.ts";
+import { type Address, type DecodedDnsRecord, dnsRecordTypes, formatAddress, type StringMap } from "../../../core/plugin/mod.ts";
+import { isLoopback, isWithin } from "./mdns.ts";
 
 const instancesMax = 256;
 /** No address, groups, and link-local addresses, whose zone a record cannot tell. */
-const unreachable = networksOf(["0.0.0.0/8", "224.0.0.0/3", "::/128", "ff00::/8", "fe80::/10"]);
+const unreachable = ["0.0.0.0/8", "224.0.0.0/3", "::/128", "ff00::/8", "fe80::/10"];
 
 export interface BrowseQuery {
   /** With its domain, in lower case. */

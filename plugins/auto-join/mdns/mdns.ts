@@ -10,13 +10,20 @@
  *
  * The joining agent asks and joins. So an agent that has its cluster only answers.
  */
-import { type DnsMessage, decodeDnsMessage } from "../../../core/dns/read-message.ts";
-import { type Network, networkContains, parseNetwork, parseSocketIp } from "../../../core/go/ip.ts";
-import type { Host, NetworkAddress } from "../../../core/ports/host.ts";
-import type { Address, Runtime } from "../../../core/ports/mod.ts";
-import { RateLimit } from "../../../core/time/rate-limit.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
-import { AgentError, messageOf } from "../../../core/types/errors.ts";
+import {
+  type Address,
+  AgentError,
+  type Bytes,
+  decodeDnsMessage,
+  type DnsMessage,
+  type Host,
+  inNetworks,
+  messageOf,
+  type NetworkAddress,
+  parseSocketIp,
+  RateLimit,
+  type Runtime,
+} from "../../../core/plugin/mod.ts";
 import { need } from "../needs.ts";
 
 export const mdnsPort = 5353;
@@ -27,7 +34,7 @@ const packetBytesMax = 9000;
 const packetsPerSecondMax = 128;
 const usualPacketBytes = 512;
 const linksMax = 32;
-const loopback = networksOf(["127.0.0.0/8", "::1/128"]);
+const loopback = ["127.0.0.0/8", "::1/128"];
 
 export interface Link {
   /** Sends to the whole group, unless `to` is given. */
@@ -60,7 +67,7 @@ export async function openLinks(
   let problem = "no network interface is up";
   for (const via of distinct) {
     const own = interfaces.filter(({ name, family }) => name === via.name && family === via.family);
-    const networks = networksOf(own.map(({ address, prefixLength }) => `${address}/${prefixLength}`));
+    const networks = own.map(({ address, prefixLength }) => `${address}/${prefixLength}`);
     try {
       links.push(await openLink(runtime, via, networks, receive));
     } catch (error) {
@@ -71,7 +78,7 @@ export async function openLinks(
   return links;
 }
 
-async function openLink(runtime: Runtime, via: NetworkAddress, networks: readonly Network[], receive: Receive): Promise<Link> {
+async function openLink(runtime: Runtime, via: NetworkAddress, networks: readonly string[], receive: Receive): Promise<Link> {
   const group = { host: groups[via.family], port: mdnsPort };
   const reads = new RateLimit(packetsPerSecondMax, runtime.clock.monotonic());
   let link: Link | undefined;
@@ -94,11 +101,7 @@ export function isLoopback(host: string): boolean {
 }
 
 /** Parses networks such as "10.0.0.0/8" once, instead of for each packet. */
-export function networksOf(texts: readonly string[]): readonly Network[] {
-  return texts.flatMap((text) => parseNetwork(text) ?? []);
-}
-
-export function isWithin(host: string, networks: readonly Network[]): boolean {
+export function isWithin(host: string, networks: readonly string[]): boolean {
   const ip = parseSocketIp(host);
-  return ip !== undefined && networks.some((network) => networkContains(network, ip));
+  return ip !== undefined && inNetworks(ip, networks);
 }

@@ -3,14 +3,21 @@
  *
  * An agent asks after it has registered. So of two that start together, one sees the other.
  */
-import type { AgentApi } from "../../../core/api/agent.ts";
-import { parseRendezvousUrl, infrastructureNamePattern } from "../../../core/config/atlas-names.ts";
-import { pause } from "../../../core/ports/clock.ts";
-import { randomBetween, formatAddress } from "../../../core/ports/mod.ts";
-import { AgentError, messageOf } from "../../../core/types/errors.ts";
-import type { Millis } from "../../../core/types/ids.ts";
-import type { JsonObject } from "../../../core/types/json.ts";
-import type { DiscoveryContext, DiscoveryOptions, DiscoveryProvider } from "../extension.ts";
+import {
+  type AgentApi,
+  AgentError,
+  type DiscoveryContext,
+  type DiscoveryOptions,
+  type DiscoveryProvider,
+  formatAddress,
+  infrastructureNamePattern,
+  type JsonObject,
+  messageOf,
+  type Millis,
+  parseRendezvousUrl,
+  pause,
+  randomBetween,
+} from "../../../core/plugin/mod.ts";
 import { readCredential } from "../files.ts";
 import { need } from "../needs.ts";
 import { callRendezvous, type RendezvousCall } from "../rendezvous/client.ts";

@@ -1,4 +1,4 @@
-import type { Json } from "../../../core/types/json.ts";
+import type { DiscoveryOptions, DiscoveryProvider, Json } from "../../../core/plugin/mod.ts";
 import { type AwsCaller, callAction, signedRequest } from "../cloud/aws-api.ts";
 import { awsCredentials } from "../cloud/aws-credentials.ts";
 import { ownRegion } from "../cloud/aws-metadata.ts";
@@ -6,7 +6,6 @@ import { currentProfileName, readProfile } from "../cloud/aws-profiles.ts";
 import { fetchPage, type Page, pickedMax, pickFromPages } from "../cloud/cloud.ts";
 import { itemWith, listAt, textAt } from "../cloud/fields.ts";
 import { advise, variable } from "../cloud/environment.ts";
-import type { DiscoveryOptions, DiscoveryProvider } from "../extension.ts";
 import type { Caller } from "../request.ts";
 
 const instancesPerPage = 500;

@@ -1,4 +1,4 @@
-import type { DiscoveryOptions, DiscoveryProvider } from "../extension.ts";
+import type { DiscoveryOptions, DiscoveryProvider } from "../../../core/plugin/mod.ts";
 import { type Caller, linkedPage, type ProviderRequest } from "../request.ts";
 import { fetchPage, type Form, misconfigured, type Page, pickFromPages, urlOf } from "../cloud/cloud.ts";
 import { bearer, fetchToken, redeem } from "../cloud/oauth.ts";

@@ -1,7 +1,6 @@
 /** `provider=consul`: the instances of a service in the catalog of another Consul. */
-import type { Json } from "../../../core/types/json.ts";
+import type { DiscoveryOptions, DiscoveryProvider, Json } from "../../../core/plugin/mod.ts";
 import { accessKeys, credentialsOf } from "../access-keys.ts";
-import type { DiscoveryOptions, DiscoveryProvider } from "../extension.ts";
 import { valuesAt } from "../json-path.ts";
 import { parsePort, withPort } from "../port-key.ts";
 import { badAnswer, fetchJson } from "../request.ts";

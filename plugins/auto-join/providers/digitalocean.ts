@@ -2,7 +2,7 @@ import { fetchPage, misconfigured, type Page, pickFromPages, urlOf } from "../cl
 import { itemWith, listAt, textAt } from "../cloud/fields.ts";
 import { bearer } from "../cloud/oauth.ts";
 import { variable } from "../cloud/environment.ts";
-import type { DiscoveryProvider } from "../extension.ts";
+import type { DiscoveryProvider } from "../../../core/plugin/mod.ts";
 import { linkedPage } from "../request.ts";
 
 const dropletsPerPage = 200;

@@ -1,5 +1,5 @@
 /** `provider=dns`: the A and AAAA records of a name. */
-import type { DiscoveryProvider } from "../extension.ts";
+import type { DiscoveryProvider } from "../../../core/plugin/mod.ts";
 import { parsePort, withPort } from "../port-key.ts";
 import { openResolver, serverKey } from "../resolver.ts";
 

@@ -1,10 +1,13 @@
 /** `provider=exec`: a command of the user's own prints the addresses. */
-import type { ProcessResult } from "../../../core/ports/mod.ts";
-import { emptyBytes, text } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
-import type { Millis } from "../../../core/types/ids.ts";
+import {
+  AgentError,
+  type DiscoveryProvider,
+  emptyBytes,
+  type Millis,
+  type ProcessResult,
+  text,
+} from "../../../core/plugin/mod.ts";
 import { listBytesMax, parseAddressList } from "../address-list.ts";
-import type { DiscoveryProvider } from "../extension.ts";
 import { need } from "../needs.ts";
 
 /** Shorter than the limit for all providers, so that the error can blame the command. */

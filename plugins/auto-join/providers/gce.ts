@@ -1,9 +1,8 @@
-import { isObject, type Json } from "../../../core/types/json.ts";
+import { type DiscoveryOptions, type DiscoveryProvider, isObject, type Json } from "../../../core/plugin/mod.ts";
 import { type Form, misconfigured, type Page, pageBytesMax, pickFromPages, throttledBy, urlOf } from "../cloud/cloud.ts";
 import { fieldAt, listAt, textAt } from "../cloud/fields.ts";
 import { googleToken, ownProject } from "../cloud/google-credentials.ts";
 import { bearer } from "../cloud/oauth.ts";
-import type { DiscoveryOptions, DiscoveryProvider } from "../extension.ts";
 import { badAnswer, fetchJson } from "../request.ts";
 
 const projects = "https://compute.googleapis.com/compute/v1/projects";

@@ -1,9 +1,8 @@
-import type { Json } from "../../../core/types/json.ts";
+import type { DiscoveryProvider, Json } from "../../../core/plugin/mod.ts";
 import { fetchPage, misconfigured, type Page, pickFromPages, urlOf } from "../cloud/cloud.ts";
 import { fieldAt, listAt, textAt } from "../cloud/fields.ts";
 import { bearer } from "../cloud/oauth.ts";
 import { variable } from "../cloud/environment.ts";
-import type { DiscoveryProvider } from "../extension.ts";
 
 const serversPerPage = 50;
 

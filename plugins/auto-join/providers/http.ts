@@ -1,6 +1,6 @@
 /** `provider=http`: a URL answers with JSON that has the addresses somewhere in it. */
 import { accessKeys, credentialsOf } from "../access-keys.ts";
-import type { DiscoveryProvider } from "../extension.ts";
+import type { DiscoveryProvider } from "../../../core/plugin/mod.ts";
 import { valuesAt } from "../json-path.ts";
 import { badAnswer, fetchJson } from "../request.ts";
 

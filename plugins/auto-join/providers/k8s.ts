@@ -1,10 +1,7 @@
-import { parseBool } from "../../../core/go/numbers.ts";
-import { formatAddress } from "../../../core/ports/mod.ts";
-import type { Json } from "../../../core/types/json.ts";
+import { type DiscoveryProvider, formatAddress, type Json, parseBool } from "../../../core/plugin/mod.ts";
 import { fetchPage, misconfigured, type Page, pickFromPages, urlOf } from "../cloud/cloud.ts";
 import { itemWith, listAt, textAt } from "../cloud/fields.ts";
 import { apiServer } from "../cloud/kubeconfig.ts";
-import type { DiscoveryProvider } from "../extension.ts";
 
 const podsPerPage = 100;
 const portAnnotation = "consul.hashicorp.com/auto-join-port";

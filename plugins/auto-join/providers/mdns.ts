@@ -1,17 +1,24 @@
 /** `provider=mdns`: agents on one LAN, or on one machine, find each other by multicast. */
-import { canonicalDnsName } from "../../../core/dns/machine-files.ts";
-import { encodeDnsQuery, dnsRecordTypes } from "../../../core/dns/packets.ts";
-import { parseDuration } from "../../../core/go/duration.ts";
-import { parseBool } from "../../../core/go/numbers.ts";
-import { type Address, formatAddress, type Runtime } from "../../../core/ports/mod.ts";
-import { AgentError } from "../../../core/types/errors.ts";
-import type { Millis } from "../../../core/types/ids.ts";
-import type { StringMap } from "../../../core/types/json.ts";
-import type { DiscoveryContext, DiscoveryOptions, DiscoveryProvider } from "../extension.ts";
+import {
+  type Address,
+  AgentError,
+  type Cancel,
+  canonicalDnsName,
+  type DiscoveryContext,
+  type DiscoveryOptions,
+  type DiscoveryProvider,
+  dnsRecordTypes,
+  encodeDnsQuery,
+  formatAddress,
+  type Millis,
+  type NetworkAddress,
+  parseBool,
+  parseDuration,
+  pause,
+  type Runtime,
+  type StringMap,
+} from "../../../core/plugin/mod.ts";
 import { announce } from "../mdns/announce.ts";
-import { pause } from "../../../core/ports/clock.ts";
-import type { NetworkAddress } from "../../../core/ports/host.ts";
-import type { Cancel } from "../../../core/types/cancel.ts";
 import { type BrowseQuery, DiscoveredInstances, type Question } from "../mdns/instances.ts";
 import { interfacesFor, mdnsPort, openLinks } from "../mdns/mdns.ts";
 import { need } from "../needs.ts";

@@ -1,8 +1,5 @@
 /** `provider=srv`: hosts and ports from SRV records (RFC 2782). */
-import { addressesAmong } from "../../../core/dns/read-message.ts";
-import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
-import { AgentError } from "../../../core/types/errors.ts";
-import type { DiscoveryOptions, DiscoveryProvider } from "../extension.ts";
+import { AgentError, type DiscoveryOptions, type DiscoveryProvider, mapConcurrently } from "../../../core/plugin/mod.ts";
 import { parsePort, withPort } from "../port-key.ts";
 import { openResolver, serverKey } from "../resolver.ts";
 
@@ -32,7 +29,7 @@ Priorities and weights play no part, because an agent joins many targets.`,
     // The target "." says that the domain does not have the service.
     const records = answers.flatMap((record) => (record.kind === "srv" && record.target !== "" ? record : []));
     const found = await mapConcurrently(records.slice(0, targetsMax), lookupsAtOnceMax, async ({ target, port: own }) => {
-      const attached = addressesAmong(extras.filter((extra) => extra.name === target));
+      const attached = extras.flatMap((extra) => (extra.kind === "address" && extra.name === target ? extra.address : []));
       // A target that this server does not know is left to the machine's resolver, at the join.
       const hosts = attached.length > 0 ? attached : await resolver.resolve(`${target}.`, signal).catch(() => [target]);
       return hosts.slice(0, targetAddressesMax).map((host) => withPort(host, port ?? own));

@@ -1,10 +1,16 @@
 /** Calls a rendezvous server, which may be slow, or something else altogether. */
-import type { HttpClient, HttpClientRequest } from "../../../core/ports/http.ts";
-import { text, utf8 } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
-import type { Millis } from "../../../core/types/ids.ts";
-import { isObject, type Json, type JsonObject } from "../../../core/types/json.ts";
-import { oneLine } from "../../../core/types/one-line.ts";
+import {
+  AgentError,
+  type HttpClient,
+  type HttpClientRequest,
+  isObject,
+  type Json,
+  type JsonObject,
+  type Millis,
+  oneLine,
+  text,
+  utf8,
+} from "../../../core/plugin/mod.ts";
 
 export interface RendezvousCall extends Pick<HttpClientRequest, "method" | "tls" | "cancel" | "responseBytesMax"> {
   /** As `endpointUrl` returns it. */

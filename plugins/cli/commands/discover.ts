@@ -1,6 +1,6 @@
 /** `consul discover`: prints the addresses that a provider finds, or its help. */
 import { isDiscovery } from "../../../core/config/discovery-text.ts";
-import type { DiscoveryKey, DiscoveryProvider } from "../../auto-join/extension.ts";
+import type { DiscoveryKey, DiscoveryProvider } from "../../../core/plugin/discovery.ts";
 import { defineCommand, orFail, say } from "../command.ts";
 import { entryOf, openDiscovery, pluginFlags } from "../discovery.ts";
 import { table } from "../table.ts";

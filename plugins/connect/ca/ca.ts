@@ -11,33 +11,29 @@
  * - The record changes as a whole, and only if nobody has changed it meanwhile.
  */
 import {
+  type AclApi,
   anonymous,
   authorityUri,
   type CaConfiguration,
+  type Caller,
   type CaRecord,
+  type Certificates,
+  type Charge,
   defaultCaConfiguration,
   denial,
   isPrimary,
   lasting,
+  type ReadOptions,
   requireWritable,
   rootsOf,
   settingsOf,
-  trustDomainFor,
-  withColons,
-} from "../../../core/agent/extension.ts";
-import {
-  type AclApi,
-  type Caller,
-  type Cancel,
-  type Certificates,
-  type Charge,
-  type Millis,
-  type ReadOptions,
-  deepEqual,
-  unauthenticatedShare,
   TimeBudget,
+  trustDomainFor,
+  unauthenticatedShare,
+  withColons,
   type WriteOptions,
-} from "../../../core/plugin/mod.ts";
+} from "../../../core/agent/internal.ts";
+import { type Cancel, deepEqual, type Millis } from "../../../core/plugin/mod.ts";
 import type { CaProvider, CaProviderOptions } from "./provider.ts";
 import { leafNames, refusal, requestedId } from "./names.ts";
 import { leafValidity, newAuthorityNames } from "./roots.ts";

@@ -3,31 +3,25 @@
  * datacenter it follows the primary's root, and has the primary sign a key that never leaves here.
  */
 import {
-  type ReplicationReadOptions,
   type CaConfiguration,
   type CaFields,
   type CaRecord,
   type CaRoot,
   changeOf,
+  type Credential,
   firstCaConfiguration,
   isPrimary,
   type LeaderRoutine,
+  type LogIndex,
   Replication,
   type ReplicationOptions,
+  type ReplicationReadOptions,
   type ServerContext,
   settingsOf,
   topics,
   withColons,
-} from "../../../core/agent/extension.ts";
-import {
-  type AgentConfig,
-  type Credential,
-  type LogIndex,
-  messageOf,
-  type Millis,
-  deepEqual,
-  type Timer,
-} from "../../../core/plugin/mod.ts";
+} from "../../../core/agent/internal.ts";
+import { type AgentConfig, deepEqual, messageOf, type Millis, type Timer } from "../../../core/plugin/mod.ts";
 import type { CaProvider } from "./provider.ts";
 import { newCa, newAuthorityNames, pruned, succeeding } from "./roots.ts";
 import { signIntermediateCall } from "./rpc.ts";

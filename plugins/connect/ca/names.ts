@@ -8,11 +8,13 @@ import {
   authorityUri,
   isDnsName,
   type LeafId,
+  type Names,
+  parseIp,
   parseSpiffe,
   type ServiceId,
   serviceUri,
-} from "../../../core/agent/extension.ts";
-import { AgentError, type Names, oneLine, parseIp } from "../../../core/plugin/mod.ts";
+} from "../../../core/agent/internal.ts";
+import { AgentError, oneLine } from "../../../core/plugin/mod.ts";
 
 /** A client does not know the cluster's trust domain yet. Consul's clients send this one, too. */
 export const unknownTrustDomain = "unknown.consul";

@@ -7,23 +7,23 @@ import {
   type CaFields,
   type CaRecord,
   firstCaConfiguration,
+  type Indexed,
   isPrimary,
+  rejected,
   rootsOf,
   type ServerContext,
   topics,
-} from "../../../core/agent/extension.ts";
+} from "../../../core/agent/internal.ts";
 import {
   type AgentConfig,
   AgentError,
-  type Indexed,
+  deepEqual,
   isObject,
   type JsonObject,
   type Logger,
   messageOf,
   type Query,
-  rejected,
   type Runtime,
-  deepEqual,
   type StringMap,
   uuid,
 } from "../../../core/plugin/mod.ts";

@@ -5,24 +5,16 @@ import {
   type CaRecord,
   type CaRoot,
   type CaSettings,
+  type Certificates,
+  type Credential,
   lasting,
   rootName,
   settingsOf,
   trustDomainFor,
-  withColons,
-} from "../../../core/agent/extension.ts";
-import {
-  type Certificates,
-  type Clock,
-  type Credential,
-  type Crypto,
-  type EpochMillis,
-  messageOf,
-  type Millis,
-  deepEqual,
-  toHex,
   type Validity,
-} from "../../../core/plugin/mod.ts";
+  withColons,
+} from "../../../core/agent/internal.ts";
+import { type Clock, type Crypto, deepEqual, type EpochMillis, messageOf, type Millis, toHex } from "../../../core/plugin/mod.ts";
 import { authorityNames, refusal } from "./names.ts";
 
 export interface CaDependencies {

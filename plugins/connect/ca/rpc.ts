@@ -4,6 +4,7 @@
  * ConnectCA.Sign.
  */
 import {
+  type Answers,
   type CaConfiguration,
   type Call,
   decodeCaConfiguration,
@@ -13,25 +14,21 @@ import {
   encodeMap,
   encodeTime,
   Fields,
+  type Indexed,
+  type LogIndex,
   parseSpiffe,
   permissionsTo,
   readCall,
+  type ReadOptions,
   type RpcMethod,
   type Struct,
   timeField,
-  writeCall,
-  writeRoots,
-} from "../../../core/agent/extension.ts";
-import {
-  type Answers,
-  type Cancel,
-  type Indexed,
-  type LogIndex,
-  messageOf,
-  type ReadOptions,
   type Validity,
+  writeCall,
   type WriteOptions,
-} from "../../../core/plugin/mod.ts";
+  writeRoots,
+} from "../../../core/agent/internal.ts";
+import { type Cancel, messageOf } from "../../../core/plugin/mod.ts";
 import { signerIsBusy } from "./signing-limit.ts";
 
 /** All methods reject if the servers have Connect switched off. */

@@ -2,8 +2,8 @@
  * Keeps the requests for certificates from taking a server's thread, as after a rotation. Senders
  * take turns, because a request counts before its permissions are known.
  */
-import type { CaSettings } from "../../../core/agent/extension.ts";
-import { AgentError, type Clock, type Millis, FairSemaphore, RateLimit } from "../../../core/plugin/mod.ts";
+import { type CaSettings, FairSemaphore } from "../../../core/agent/internal.ts";
+import { AgentError, type Clock, type Millis, RateLimit } from "../../../core/plugin/mod.ts";
 
 /** An ordinary request takes about a millisecond, and so many may share a turn. */
 const burstMax = 10;

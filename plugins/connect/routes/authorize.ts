@@ -12,8 +12,9 @@ import {
   type IntentionEnd,
   intentionText,
   parseSpiffe,
+  rejected,
   tenancy,
-} from "../../../core/agent/extension.ts";
+} from "../../../core/agent/internal.ts";
 import {
   type ApiContext,
   cacheHeaders,
@@ -31,8 +32,7 @@ import {
   string,
   struct,
   textOf,
-} from "../../http/extension.ts";
-import { rejected } from "../../../core/plugin/mod.ts";
+} from "../../http/internal.ts";
 
 const question = struct(
   "structs.ConnectAuthorizeRequest",

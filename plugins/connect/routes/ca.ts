@@ -2,8 +2,8 @@
  * /v1/connect/ca/: the roots and the configuration of the servers' certificate authority.
  * /v1/agent/connect/ca/: the roots and the certificates of services, from the agent's memory.
  */
-import { writeRoots } from "../../../core/agent/extension.ts";
-import { type Answers, type JsonObject, messageOf, parseBool, utf8 } from "../../../core/plugin/mod.ts";
+import { type Answers, writeRoots } from "../../../core/agent/internal.ts";
+import { type JsonObject, messageOf, parseBool, utf8 } from "../../../core/plugin/mod.ts";
 import {
   any,
   type ApiContext,
@@ -13,6 +13,7 @@ import {
   emptyReply,
   fields,
   flag,
+  HttpError,
   type HttpReply,
   type HttpRequest,
   isPretty,
@@ -23,9 +24,9 @@ import {
   jsonValue,
   map,
   metaHeaders,
+  parseWriteOptions,
   readBody,
   readParameters,
-  HttpError,
   refuseNamespace,
   rendered,
   type Route,
@@ -36,8 +37,7 @@ import {
   textOf,
   timeJson,
   uint64,
-  parseWriteOptions,
-} from "../../http/extension.ts";
+} from "../../http/internal.ts";
 import type { CaApi } from "../ca/rpc.ts";
 import type { LeafCertificates } from "../leaf-certificates.ts";
 import { stateIsReadOnly } from "../ca/provider.ts";

@@ -4,28 +4,23 @@ import {
   type ConnectCommand,
   entryKindOf,
   entryKinds,
+  entryShapes,
+  goQuote,
   hashOf,
   intentionsKind,
-  omittedKinds,
-  entryShapes,
   isEntryKind,
-  parseEntry,
-  shapedJson,
-  storedName,
-  unlessHidden,
-} from "../../../core/agent/extension.ts";
-import {
-  AgentError,
-  goQuote,
-  messageOf,
   jsonBodyMax,
   type LogIndex,
+  omittedKinds,
+  parseEntry,
   parseJson,
   parseUint64,
   rejected,
-  text,
-  utf8,
-} from "../../../core/plugin/mod.ts";
+  shapedJson,
+  storedName,
+  unlessHidden,
+} from "../../../core/agent/internal.ts";
+import { AgentError, messageOf, text, utf8 } from "../../../core/plugin/mod.ts";
 import {
   type ApiContext,
   booleanReply,
@@ -37,14 +32,14 @@ import {
   jsonBody,
   jsonBodyBytesMax,
   jsonReply,
+  parseWriteOptions,
   readParameters,
   refuseNamespace,
   rendered,
   type Route,
   serveShared,
   textHeaders,
-  parseWriteOptions,
-} from "../../http/extension.ts";
+} from "../../http/internal.ts";
 import { isUnknownKind, knowsLaterKinds } from "../later-kinds.ts";
 
 export function configRoutes(context: ApiContext): readonly Route[] {

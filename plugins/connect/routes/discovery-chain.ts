@@ -1,19 +1,27 @@
 /** /v1/discovery-chain/: the compiled chain of a service. A POST carries overrides. */
-import { type ChainOverrides, chainShape, decodeStruct, overridesShape, shapedJson } from "../../../core/agent/extension.ts";
-import { jsonBodyMax, messageOf, parseJson, text } from "../../../core/plugin/mod.ts";
+import {
+  type ChainOverrides,
+  chainShape,
+  decodeStruct,
+  jsonBodyMax,
+  overridesShape,
+  parseJson,
+  shapedJson,
+} from "../../../core/agent/internal.ts";
+import { messageOf, text } from "../../../core/plugin/mod.ts";
 import {
   type ApiContext,
+  HttpError,
   type HttpReply,
   type HttpRequest,
   jsonBody,
   readParameters,
-  HttpError,
   refuseNamespace,
   rendered,
   requiredName,
   type Route,
   serveShared,
-} from "../../http/extension.ts";
+} from "../../http/internal.ts";
 
 /** The overrides become part of the key of a shared read. */
 const overridesBytesMax = 4096;

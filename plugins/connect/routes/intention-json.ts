@@ -1,29 +1,31 @@
 /** Intentions in the bodies of requests and replies. */
 import {
   decodeStruct,
-  type RequestPermission,
-  requestRulesShape,
-  shapedJson,
   endFields,
   type IntentionDraft,
   type IntentionRecord,
   laterIntention,
   precedenceOf,
   readEnds,
-} from "../../../core/agent/extension.ts";
-import { AgentError, type Json, readJson, withoutEmpty } from "../../../core/plugin/mod.ts";
+  readJson,
+  type RequestPermission,
+  requestRulesShape,
+  shapedJson,
+  withoutEmpty,
+} from "../../../core/agent/internal.ts";
+import { AgentError, type Json } from "../../../core/plugin/mod.ts";
 import {
   any,
   custom,
   decodeAs,
   fields,
+  HttpError,
   type HttpRequest,
   int,
   jsonInOrder,
   jsonStringMap,
   map,
   number,
-  HttpError,
   safeInt,
   string,
   stringMap,
@@ -31,7 +33,7 @@ import {
   textOf,
   timeJson,
   uint64,
-} from "../../http/extension.ts";
+} from "../../http/internal.ts";
 
 /** Has room for the fullest Meta, also if it is escaped. */
 const bodyBytesMax = 256 * 1024;

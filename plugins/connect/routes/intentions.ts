@@ -2,8 +2,13 @@
 import {
   checkMatchedNames,
   checkSourceType,
+  collected,
+  type Command,
+  type CommandResult,
+  compareAsUtf8,
   defaultIntentionAction,
   type Ends,
+  goQuote,
   intentionDelete,
   type IntentionDraft,
   type IntentionEnd,
@@ -13,19 +18,11 @@ import {
   type IntentionRecord,
   notDeleted,
   parseEnd,
+  rejected,
   sameEnds,
   unlessHidden,
-} from "../../../core/agent/extension.ts";
-import {
-  type AgentError,
-  collected,
-  type Command,
-  type CommandResult,
-  compareAsUtf8,
-  goQuote,
-  messageOf,
-  rejected,
-} from "../../../core/plugin/mod.ts";
+} from "../../../core/agent/internal.ts";
+import { type AgentError, messageOf } from "../../../core/plugin/mod.ts";
 import {
   type ApiContext,
   booleanReply,
@@ -38,14 +35,14 @@ import {
   jsonString,
   listParts,
   type Method,
+  parseWriteOptions,
   readParameters,
   refuseNamespace,
   renderedObject,
   renderers,
   type Route,
   serveShared,
-  parseWriteOptions,
-} from "../../http/extension.ts";
+} from "../../http/internal.ts";
 import { needsLaterServers, reading } from "./config.ts";
 import { intentionBody, intentionJson, readDraft } from "./intention-json.ts";
 

@@ -4,7 +4,7 @@ import type { Coordinate } from "../../../core/types/coordinate.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
 import { coordinateUpdate, fields, number, readBody, textOf } from "../bodies.ts";
 import { type ApiContext, serveShared } from "../context.ts";
-import type { HttpReply, HttpRequest, Method, Route } from "../extension.ts";
+import type { HttpReply, HttpRequest, Method, Route } from "../internal.ts";
 import type { Decoded } from "../../../core/go/json-decode.ts";
 import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
 import { isPretty, readParameters, parseWriteOptions } from "../query.ts";

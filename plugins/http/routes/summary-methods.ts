@@ -12,7 +12,7 @@ import {
   permissionsTo,
   rpcMethods,
   type Struct,
-} from "../../../core/agent/extension.ts";
+} from "../../../core/agent/internal.ts";
 import type { ServerHealth } from "../../../core/api/autopilot.ts";
 import { readKey } from "../../../core/api/read-key.ts";
 import type { ReadOptions } from "../../../core/api/store.ts";

@@ -33,7 +33,7 @@ export function missingPluginRoutes(served: readonly Route[]): readonly Route[] 
   return Object.entries(optionalPaths).flatMap(([plugin, paths]) => {
     const reply = textReply(
       501,
-      `This endpoint needs the plugin "${plugin}" of "proconsul/plugins", and this agent runs without it`,
+      `This endpoint needs the plugin "${plugin}" of "proconsul/features", and this agent runs without it`,
     );
     return paths.filter((path) => !isServed(path)).map((path) => ({ path, methods: [], needs: "open", handle: () => reply }));
   });

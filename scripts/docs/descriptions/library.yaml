@@ -8,13 +8,11 @@ For applications:
   proconsul/fetch: The client with calls by service name, and with the registration of a running server.
   proconsul/web: Starts a server without sockets, in a browser or under workerd.
   proconsul/edge: Runs a server in a Durable Object of Cloudflare Workers.
-  proconsul/plugins: The optional features that run on every runtime, to choose from at the edge.
-  proconsul/rendezvous: The rendezvous server as a fetch handler, which needs only web APIs.
-  proconsul/rendezvous/disk: Stores the data of a rendezvous server in a directory.
+  proconsul/features: The optional features that run on every runtime, to choose from at the edge.
+  proconsul/rendezvous: The rendezvous server as a fetch handler, which needs only web APIs. On Node, Bun
+    and Deno it can also store its data in a directory.
 
 For plugins:
-  proconsul/plugin: The types of a plugin, of the agent that it extends, and of the runtime's ports.
-  proconsul/discovery: Adds a provider for auto-join.
+  proconsul/plugin: The types of a plugin, of a provider for auto-join, of the agent, and of the runtime's ports.
   proconsul/http: Adds routes and middleware to the HTTP API.
-  proconsul/server: Adds RPC methods and routines of the leader. This entry is unstable, and any release
-    may change it. Only its extension points are shown in full; its other exports are listed by name.
+  proconsul/server: Adds RPC methods, routines of the leader, and targets for snapshots.

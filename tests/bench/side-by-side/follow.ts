@@ -9,7 +9,7 @@ const token = "a-token-of-enough-length";
 const writes = 200;
 const contents = `
   import { Consul as Original } from "./dist/edge.mjs";
-  import { followPlugin } from "./dist/web-plugins.mjs";
+  import { followPlugin } from "./dist/web-features.mjs";
   export class Consul extends Original {
     constructor(state, env) { super(state, env, { plugins: [followPlugin] }); }
   }

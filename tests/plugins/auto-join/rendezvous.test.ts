@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { openDiskStorage } from "../../../adapters/compose/rendezvous-disk.ts";
+import { openDiskStorage } from "../../../adapters/compose/rendezvous.ts";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { createCode, createKeyPair, sealRequest } from "../../../core/acl/join-code-exchange.ts";
 import { defaultTerms } from "../../../core/catalog/model/join-code-records.ts";

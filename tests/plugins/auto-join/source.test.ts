@@ -2,7 +2,7 @@
 import { Joins } from "../../../core/agent/members/retry-join.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import type { Logger, Runtime } from "../../../core/ports/mod.ts";
-import type { DiscoveryProvider } from "../../../plugins/auto-join/extension.ts";
+import type { DiscoveryProvider } from "../../../core/plugin/discovery.ts";
 import { openSource } from "../../../plugins/auto-join/source.ts";
 import { configHost } from "../../core/config/host.ts";
 import { assert, describe, it } from "../../support/harness.ts";

@@ -5,7 +5,8 @@ import type { JsonObject } from "../../../core/types/json.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { insist } from "../../support/wait-limit.ts";
-import { type RepairApi, repairApi } from "../../../core/plugin/mod.ts";
+import type { RepairApi } from "../../../core/api/repair.ts";
+import { repairApi } from "../../../core/plugin/plugin.ts";
 
 const encrypt = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
 const agents: AgentHandle[] = [];

@@ -7,7 +7,7 @@ import type { HttpClientRequest, Logger, Runtime } from "../../../core/ports/mod
 import type { ProcessCommand, ProcessResult } from "../../../core/ports/process-runner.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { innerApi } from "../../../plugins/http/extension.ts";
+import { innerApi } from "../../../plugins/http/internal.ts";
 import { programTimeout } from "../../../plugins/watches/handlers.ts";
 import { watchesPlugin } from "../../../plugins/watches/plugin.ts";
 import { assert, describe, it } from "../../support/harness.ts";

@@ -8,7 +8,7 @@ import { bundleWorker, deploy, token } from "./deployment.ts";
 
 const worker = await bundleWorker(`
   import { Consul as Original } from "proconsul/edge";
-  import { followPlugin, uiPlugin } from "proconsul/plugins";
+  import { followPlugin, uiPlugin } from "proconsul/features";
 
   export class Consul extends Original {
     constructor(state, env) {

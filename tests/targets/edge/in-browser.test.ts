@@ -11,7 +11,7 @@ after(closeBrowser);
 it("the web UI of a Durable Object signs in with its token, and shows its keys", needsChromium, async (test) => {
   const worker = await bundleWorker(`
     import { Consul as Original } from "proconsul/edge";
-    import { uiPlugin } from "proconsul/plugins";
+    import { uiPlugin } from "proconsul/features";
 
     export class Consul extends Original {
       constructor(state, env) {

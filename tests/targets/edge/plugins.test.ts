@@ -6,7 +6,7 @@ import { bundleWorker, deploy, token } from "./deployment.ts";
 const plain = await bundleWorker();
 const withPlugins = await bundleWorker(`
   import { Consul as Original } from "proconsul/edge";
-  import { aclPlugin, preparedQueriesPlugin } from "proconsul/plugins";
+  import { aclPlugin, preparedQueriesPlugin } from "proconsul/features";
 
   export class Consul extends Original {
     constructor(state, env) {

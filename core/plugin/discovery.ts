@@ -1,12 +1,10 @@
-/**
- * `proconsul/discovery`: a provider turns `provider=NAME key=value …` into addresses of agents.
- * Ours use the same interface as yours.
- */
-import type { AgentApi } from "../../core/api/agent.ts";
-import type { ExtensionPoint } from "../../core/plugin/plugin.ts";
-import type { Logger, Runtime } from "../../core/ports/mod.ts";
-import { AgentError } from "../../core/types/errors.ts";
+/** The interface of providers for auto-join. plugins/auto-join calls them, and has ours. */
+import type { AgentApi } from "../api/agent.ts";
+import type { ExtensionPoint } from "./plugin.ts";
+import type { Logger, Runtime } from "../ports/mod.ts";
+import { AgentError } from "../types/errors.ts";
 
+/** Turns an entry `provider=NAME key=value …` of `retry_join` into the addresses of agents. */
 export interface DiscoveryProvider {
   readonly name: string;
   /** For `consul discover NAME`. The first line says what the provider finds. */
@@ -25,12 +23,13 @@ export interface DiscoveryProvider {
   ): readonly string[] | Promise<readonly string[]>;
   /**
    * Called in an agent before the first `discover`. Calls `changed` whenever `discover` may have a
-   * new answer, until `signal` is aborted. It may also announce this agent to others. If it throws
+   * new result, until `signal` is aborted. It may also announce this agent to others. If it throws
    * or rejects, its signal is aborted, and it is called again later.
    */
   watch?(options: DiscoveryOptions, changed: () => void, signal: AbortSignal, context: DiscoveryContext): void | Promise<void>;
 }
 
+/** Declares one `key=value` of a provider's entries. A wrong entry fails with `config-invalid`. */
 export interface DiscoveryKey {
   readonly help: string;
   readonly required?: boolean;
@@ -46,7 +45,10 @@ export interface DiscoveryKey {
 /** All keys but `provider`, with their defaults. A key with an empty value counts as absent. */
 export type DiscoveryOptions = Readonly<Record<string, string | undefined>>;
 
-/** The same object in all calls for one entry, so it can be the key of a WeakMap. */
+/**
+ * The environment of a provider. All calls for one entry get the same object, so it can be the key
+ * of a WeakMap.
+ */
 export interface DiscoveryContext {
   readonly runtime: Runtime;
   readonly logger: Logger;

@@ -1,0 +1,54 @@
+/**
+ * The parts of the HTTP plugin that built-in plugins use, beyond extension.ts. The package does not
+ * export this module, so any commit may change it.
+ */
+
+// Routes and middleware.
+export * from "./route.ts";
+
+// The caller of a request, and what the configuration allows it.
+export { callerOf, isBlocked, mayWrite } from "./access.ts";
+export { readToken } from "./token.ts";
+
+// The parameters and headers of a request, as Consul reads them.
+export { acceptsGzip } from "./gzip.ts";
+export {
+  isPretty,
+  readDatacenter,
+  readEnable,
+  readParameters,
+  type ReadParameters,
+  refuseNamespace,
+  parseWriteOptions,
+} from "./query.ts";
+export { requiredName } from "./routes/selection.ts";
+
+// Request bodies: Go's types, and the values of decoded fields.
+export * from "../../core/go/json-decode.ts";
+export { decodeOrRefuse, fields, flag, jsonBodyBytesMax, list, number, readBody, stringMap, textOf, textsOf } from "./bodies.ts";
+
+// Reads. `serveShared` answers blocking queries, and renders once for all who ask the same.
+export { cacheControlOf, cacheHeaders } from "./cache.ts";
+export { apiContext, type ApiContext, notBlocking, serveShared } from "./context.ts";
+export { effectiveConsistency, joined, metaHeaders, rendered, renderedObject, renderers, unknownMeta } from "./shared.ts";
+export { emptyList } from "./routes/empty-lists.ts";
+export { translation } from "./routes/translate.ts";
+
+// Replies and errors.
+export * from "./reply.ts";
+export { logError } from "./log.ts";
+
+// JSON as Go writes it.
+export {
+  jsonArray,
+  jsonInOrder,
+  jsonObjectPieces,
+  type JsonParts,
+  jsonString,
+  jsonStringMap,
+  jsonValue,
+  listParts,
+} from "../../core/go/json-write.ts";
+export { runsJson } from "./routes/since.ts";
+export { checkJson, nodeJson, nodeServiceJson } from "./shapes.ts";
+export { timeJson, zeroTime } from "./times.ts";

@@ -1,0 +1,37 @@
+/** Blocking queries for the routes of plugins, without the options that only our routes need. */
+import type { Answers, QueryKind, QueryOf } from "../../core/catalog/model/queries.ts";
+import type { PluginContext } from "../../core/plugin/plugin.ts";
+import { apiContext, serveShared } from "./context.ts";
+import { readParameters } from "./query.ts";
+import { jsonBody } from "./reply.ts";
+import type { HttpReply, HttpRequest } from "./route.ts";
+import { rendered } from "./shared.ts";
+
+/**
+ * Serves a query as JSON, with Consul's `?index`, `?wait`, `?stale`, `?consistent`, `?dc` and
+ * `?pretty`, and its `X-Consul-…` headers. The store applies the ACLs of the request's token, so
+ * the route `needs: "store"`. A failed read becomes a reply with Consul's status.
+ *
+ * The reply is cached, and sent to all callers of this route with the same query and result.
+ */
+export async function serveQuery<Kind extends QueryKind>(
+  context: Pick<PluginContext<unknown>, "agent" | "runtime">,
+  request: HttpRequest,
+  options: {
+    readonly query: { readonly kind: Kind } & QueryOf<Kind>;
+    /** Returns the value for `JSON.stringify`. */
+    readonly toJson: (result: Answers[Kind]) => unknown;
+    /** Must contain everything else that `toJson` depends on, such as a request's parameter. */
+    readonly cacheKey?: string;
+  },
+): Promise<HttpReply> {
+  const { query, toJson, cacheKey = "" } = options;
+  return serveShared<Kind>(apiContext(context), request, {
+    query,
+    layout: cacheKey,
+    parameters: readParameters(request, context.agent),
+    render: (result, meta, pretty) => rendered(200, jsonBody(JSON.stringify(toJson(result) ?? null), pretty), meta, undefined),
+    showConsistency: false,
+    errorsCarryIndex: true,
+  });
+}
