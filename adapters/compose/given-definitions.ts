@@ -4,7 +4,7 @@
  */
 import { decodeDefinition, type Settings } from "../../core/config/schema/decode.ts";
 import { checkFromFile, serviceFromFile } from "../../core/config/definitions.ts";
-import type { CheckDefinition, ServiceDefinition } from "../../core/definitions/definitions.ts";
+import type { CheckDefinition, ServiceDefinition } from "../../core/config/definitions/definitions.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { isObject, type Json } from "../../core/types/json.ts";

@@ -34,7 +34,8 @@ export {
 // The catalog: keys, watches and filter expressions.
 export { readKey } from "../api/read-key.ts";
 export { Catalog } from "../catalog/catalog.ts";
-export type { Field, FieldTable } from "../catalog/filter/filter-fields.ts";
+export type { RecordShape } from "../schema/table.ts";
+export { list, map, struct, text } from "../schema/schema.ts";
 export { compileFilter, type Predicate, serverPrefix } from "../catalog/filter/filter.ts";
 export { idFault, idLookupFault } from "../catalog/model/uuid.ts";
 export { caseInsensitiveKey } from "../catalog/tables/table.ts";
@@ -139,7 +140,7 @@ export {
   type ServiceQuery,
   unlessHidden,
 } from "../catalog/model/connect-records.ts";
-export { laterIntention, laterQueryTarget, tenancy } from "../definitions/later-fields.ts";
+export { laterIntention, laterQueryTarget, tenancy } from "../config/definitions/later-fields.ts";
 
 // Join codes.
 export { describeIssuer, isOnLoopback, type Issuer, type JoinCode, parseCode, refuseCodesAmong } from "../acl/join-code.ts";

@@ -5,7 +5,7 @@
 import type { Permission } from "../acl/authorizer.ts";
 import type { Caller } from "../acl/acl.ts";
 import { reservedFor } from "../catalog/model/check-ids.ts";
-import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../definitions/definitions.ts";
+import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../config/definitions/definitions.ts";
 import { hasErrorCode } from "../types/errors.ts";
 import type { AgentApi } from "./agent.ts";
 import { type Permit, unknownId } from "./local.ts";

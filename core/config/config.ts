@@ -15,7 +15,7 @@ import type { Retention } from "../catalog/model/changes.ts";
 import type { SocketAccess } from "../ports/http.ts";
 import type { StringMap } from "../types/json.ts";
 import type { Millis } from "../types/ids.ts";
-import type { CheckDefinition, ServiceDefinition } from "../definitions/definitions.ts";
+import type { CheckDefinition, ServiceDefinition } from "./definitions/definitions.ts";
 
 /** The agent's validated configuration, with all defaults. Durations are in milliseconds. */
 export interface AgentConfig {

@@ -1,5 +1,5 @@
 /** Fills in the address templates of services and checks from files. The API takes none. */
-import type { CheckDefinition, ServiceDefinition } from "../definitions/definitions.ts";
+import type { CheckDefinition, ServiceDefinition } from "./definitions/definitions.ts";
 
 /** Returns `text` with its templates filled in. `key` names it in a problem. */
 type Fill = (key: string, text: string) => string;

@@ -20,7 +20,7 @@ import { buildConfig } from "./build.ts";
 import type { AgentConfig } from "./config.ts";
 import { decodeConfig, type Settings } from "./schema/decode.ts";
 import { defaultSettings, devSettings, fixedSettings } from "./schema/defaults.ts";
-import type { ServiceDefinition } from "../definitions/definitions.ts";
+import type { ServiceDefinition } from "./definitions/definitions.ts";
 import { expandWithin } from "./addresses/addresses.ts";
 import { fillService } from "./definition-addresses.ts";
 import { serviceFromFile } from "./definitions.ts";

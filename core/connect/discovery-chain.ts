@@ -29,7 +29,7 @@ import {
   type StructShape,
   struct,
   text,
-} from "./entry-shapes.ts";
+} from "../schema/schema.ts";
 
 export type DiscoveryChain = {
   readonly ServiceName: string;

@@ -11,7 +11,7 @@ import { deepEqual } from "../types/same.ts";
 import { freeDepthMax } from "../types/work-limits.ts";
 import type { ConfigEntry, EntryKind } from "./config-entries.ts";
 import { entryShapes, isEntryKind, omittedKinds } from "./entry-schema.ts";
-import { type Shape, type StructShape, zeroOf } from "./entry-shapes.ts";
+import { type Shape, type StructShape, zeroOf } from "../schema/schema.ts";
 
 /** A "user" writes HCL blocks and mistypes keys. An "agent" may know more fields than this one. */
 type Author = "user" | "agent";

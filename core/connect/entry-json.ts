@@ -6,7 +6,7 @@ import { assert } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Json, JsonObject } from "../types/json.ts";
 import { localTime, utc } from "../types/time-zone.ts";
-import { type Shape, zeroOf } from "./entry-shapes.ts";
+import { type Shape, zeroOf } from "../schema/schema.ts";
 
 /** `value` is in the stored form. */
 export function shapedJson(shape: Shape, value: Json = zeroOf(shape)): string {

@@ -21,7 +21,7 @@ import {
 } from "./config-entries.ts";
 import { decodeEntry, isStored } from "./entry-decode.ts";
 import { entryShapes } from "./entry-schema.ts";
-import type { Shape } from "./entry-shapes.ts";
+import type { Shape } from "../schema/schema.ts";
 import { foldCase } from "../types/names.ts";
 
 type Faults = Generator<string, void, undefined>;

@@ -20,7 +20,7 @@ import {
   struct,
   text,
   unsigned,
-} from "./entry-shapes.ts";
+} from "../schema/schema.ts";
 
 const head = { Kind: shown(text), Name: shown(text) };
 const meta = { Meta: map(text) };

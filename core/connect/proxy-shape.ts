@@ -1,81 +1,53 @@
-/**
- * The fields of Consul's Proxy object, in its order. Requests, configuration files, the wire,
- * filters and replies all follow this one description. Records leave out the empty fields.
- */
-import { isObject, type Json, type JsonObject, withoutEmpty } from "../types/json.ts";
+/** The fields of Consul's Proxy object, in its order. Records leave out the empty ones. */
+import { anything, flag, int, list, map, shown, struct, type StructShape, text, unfiltered } from "../schema/schema.ts";
+import { mapFields, variant } from "../schema/table.ts";
 
-export interface Shape {
-  readonly [field: string]: FieldShape;
-}
-/** "free" is an object with any content. `[shape]` is a list of structs. */
-export type FieldShape = "text" | "integer" | "flag" | "free" | Shape | [Shape];
+/** The wire leaves out the empty fields too, and Go reads them as zero. */
+const compact = (fields: StructShape["fields"]) =>
+  struct(mapFields(struct(fields), (shape) => ({ ...shape, isSentOnlyIfSet: true })));
 
-const meshGateway: Shape = { Mode: "text" };
+const freeForm = unfiltered(map(anything));
+const meshGateway = shown(compact({ Mode: text }));
 
-export const upstreamShape: Shape = {
-  DestinationType: "text",
-  DestinationNamespace: "text",
-  DestinationPartition: "text",
-  DestinationPeer: "text",
-  DestinationName: "text",
-  Datacenter: "text",
-  LocalBindAddress: "text",
-  LocalBindPort: "integer",
-  LocalBindSocketPath: "text",
-  LocalBindSocketMode: "text",
-  Config: "free",
+const upstream = compact({
+  DestinationType: shown(text),
+  DestinationNamespace: text,
+  DestinationPartition: text,
+  DestinationPeer: text,
+  DestinationName: shown(text),
+  Datacenter: shown(text),
+  LocalBindAddress: text,
+  LocalBindPort: int,
+  LocalBindSocketPath: text,
+  LocalBindSocketMode: text,
+  Config: freeForm,
   MeshGateway: meshGateway,
-  CentrallyConfigured: "flag",
-};
+  CentrallyConfigured: flag,
+});
+const extension = struct({ Name: text, Required: flag, Arguments: freeForm, ConsulVersion: text, EnvoyVersion: text });
+const exposedPath = compact({ ListenerPort: int, Path: text, LocalPathPort: int, Protocol: text, ParsedFromCheck: shown(flag) });
 
-export const proxyShape: Shape = {
-  EnvoyExtensions: [{ Name: "text", Required: "flag", Arguments: "free", ConsulVersion: "text", EnvoyVersion: "text" }],
-  DestinationServiceName: "text",
-  DestinationServiceID: "text",
-  LocalServiceAddress: "text",
-  LocalServicePort: "integer",
-  LocalServiceSocketPath: "text",
-  Mode: "text",
-  Config: "free",
-  Upstreams: [upstreamShape],
+export const proxyShape = compact({
+  EnvoyExtensions: list(compact(mapFields(extension, shown))),
+  DestinationServiceName: text,
+  DestinationServiceID: text,
+  LocalServiceAddress: text,
+  LocalServicePort: int,
+  LocalServiceSocketPath: text,
+  Mode: shown(text),
+  Config: freeForm,
+  Upstreams: list(upstream),
   MeshGateway: meshGateway,
-  Expose: {
-    Checks: "flag",
-    Paths: [{ ListenerPort: "integer", Path: "text", LocalPathPort: "integer", Protocol: "text", ParsedFromCheck: "flag" }],
-  },
-  TransparentProxy: { OutboundListenerPort: "integer", DialedDirectly: "flag" },
-  MutualTLSMode: "text",
-  AccessLogs: {
-    Enabled: "flag",
-    DisableListenerLogs: "flag",
-    Type: "text",
-    Path: "text",
-    JSONFormat: "text",
-    TextFormat: "text",
-  },
-};
+  Expose: shown(compact({ Checks: flag, Paths: list(exposedPath) })),
+  TransparentProxy: compact({ OutboundListenerPort: int, DialedDirectly: flag }),
+  MutualTLSMode: text,
+  AccessLogs: compact({ Enabled: flag, DisableListenerLogs: flag, Type: text, Path: text, JSONFormat: text, TextFormat: text }),
+});
 
-/** "MutualTLSMode" becomes "mutual_tls_mode". */
-export function snakeCase(field: string): string {
-  return field.replace(/(?<=[a-z])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])/g, "_").toLowerCase();
-}
+const ifSet = { isAlwaysShown: false };
 
-/**
- * Makes the record of a Proxy object whose types are checked. A field may be in snake_case.
- * Undefined if no field is set, as for every ordinary service.
- */
-export function proxyRecord(given: unknown): JsonObject | undefined {
-  const proxy = given === undefined ? {} : recordOf(proxyShape, given as Json);
-  return Object.keys(proxy).length === 0 ? undefined : proxy;
-}
-
-function recordOf(shape: Shape, given: Json): JsonObject {
-  const fields = isObject(given) ? given : {};
-  const entries = Object.entries(shape).map(([name, inner]) => {
-    const value = fields[name] || fields[snakeCase(name)] || null;
-    if (typeof inner === "string" || value === null) return [name, value];
-    if (!Array.isArray(inner)) return [name, recordOf(inner, value)];
-    return [name, (value as readonly Json[]).filter((item) => item !== null).map((item) => recordOf(inner[0], item))];
-  });
-  return withoutEmpty(Object.fromEntries(entries));
-}
+/** An agent shows its own services with fewer empty fields than the catalog does. */
+export const agentProxyShape = variant(proxyShape, {
+  Mode: ifSet,
+  Upstreams: list(variant(upstream, { DestinationType: ifSet, Datacenter: ifSet })),
+});

@@ -8,7 +8,7 @@ import type { ConfigEntry, UpstreamDefaults } from "./config-entries.ts";
 import type { FindEntry } from "./discovery-chain.ts";
 import { millisOf } from "./entry-json.ts";
 import { upstreamShape } from "./entry-schema.ts";
-import { type Shape, zeroOf } from "./entry-shapes.ts";
+import { type Shape, zeroOf } from "../schema/schema.ts";
 
 type Configs<Upstream> = readonly { readonly Upstream?: Upstream; readonly Config?: JsonObject }[];
 

@@ -1,6 +1,6 @@
 /** Catalog.…: nodes and services as they were registered. */
 import type { ClusterApi } from "../api/cluster.ts";
-import { catalogCheckType } from "../definitions/check-kind.ts";
+import { catalogCheckType } from "../config/definitions/check-kind.ts";
 import type { CommandResult, DeregisterCommand, RegisterCommand } from "../catalog/model/commands.ts";
 import type { ItemOf, Selection } from "../catalog/model/queries.ts";
 import type { CheckFields, LeaderTime, ServiceRecord } from "../catalog/model/records.ts";

@@ -18,7 +18,9 @@ import {
   encodeCheckedInstance,
   encodeService,
 } from "./wire/records.ts";
-import { encodeMap, listOrNil, stringMapField, type Struct, structs } from "./wire/values.ts";
+import { listOrNil, type Struct, structs } from "./wire/values.ts";
+import { wireReader, wireWriter } from "./wire/record-codec.ts";
+import { nodeInfoHead } from "../catalog/model/record-variants.ts";
 
 export interface InternalServer extends HandlerContext {
   /** Gossips a user event. `name` is without prefix, and `payload` is encoded for agents. */
@@ -102,24 +104,10 @@ function* encodeLongNodeInfo({ node, services, checks }: NodeInfo): Steps<Struct
   };
 }
 
-function encodeNodeHead(node: NodeInfo["node"]): Struct {
-  return {
-    ID: node.id,
-    Node: node.node,
-    Address: node.address,
-    TaggedAddresses: encodeMap(node.taggedAddresses),
-    Meta: encodeMap(node.meta),
-  };
-}
+const [encodeNodeHead, decodeNodeHead] = [wireWriter(nodeInfoHead), wireReader(nodeInfoHead)];
 
 function decodeNodeInfo(fields: Fields): NodeInfo {
-  const node = {
-    id: fields.text("ID"),
-    node: fields.text("Node"),
-    address: fields.text("Address"),
-    taggedAddresses: stringMapField(fields, "TaggedAddresses"),
-    meta: stringMapField(fields, "Meta"),
-  };
+  const node = decodeNodeHead(fields);
   return {
     node,
     services: structs(fields, "Services").map((service) => decodeServiceRecord(service, node.node)),

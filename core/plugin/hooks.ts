@@ -2,7 +2,7 @@
  * Events that plugins can follow or change. The kind of a hook determines how the results
  * of several plugins are combined.
  */
-import type { ServiceDefinition } from "../definitions/definitions.ts";
+import type { ServiceDefinition } from "../config/definitions/definitions.ts";
 import type { AgentConfig } from "../config/config.ts";
 import type { Member } from "../api/cluster.ts";
 import type { UserEvent } from "../api/events.ts";

@@ -38,7 +38,7 @@ export type { Query } from "../catalog/model/queries.ts";
 export type { TxnOp } from "../catalog/model/commands.ts";
 export type { Change } from "../catalog/model/changes.ts";
 export type { ServiceFields } from "../catalog/model/records.ts";
-export { checkDefinition, serviceDefinition } from "../definitions/defaults.ts";
+export { checkDefinition, serviceDefinition } from "../config/definitions/defaults.ts";
 
 // The ports of the runtime.
 export type { Capability, Runtime } from "../ports/mod.ts";

@@ -3,90 +3,45 @@
  * set are left out, so that the agent chooses their defaults.
  */
 import { formatDuration } from "../../core/go/duration.ts";
-import type { CheckDefinition, ServiceDefinition } from "../../core/definitions/definitions.ts";
-import type { ExactJson } from "../../core/types/json.ts";
+import type { CheckDefinition, ServiceDefinition } from "../../core/config/definitions/definitions.ts";
+import { isEmpty, type Json, type JsonObject, withoutEmpty } from "../../core/types/json.ts";
+import { checkDefinitionTable, serviceDefinitionTable } from "../../core/config/definitions/tables.ts";
+import { portTable } from "../../core/catalog/model/record-tables.ts";
+import { list } from "../../core/schema/schema.ts";
+import { mapFields, renamed, variant } from "../../core/schema/table.ts";
+import { jsonWriter } from "../../core/schema/write-json.ts";
 
-export function registrationBody(service: ServiceDefinition): ExactJson {
-  return {
-    ...set("Kind", service.kind),
-    ...set("ID", service.id),
-    ...set("Name", service.name),
-    ...set("Tags", service.tags),
-    ...set("Address", service.address),
-    ...set("TaggedAddresses", service.taggedAddresses && taggedAddressesBody(service.taggedAddresses)),
-    ...set("Meta", service.meta),
-    ...set("Port", service.port),
-    ...set(
-      "Ports",
-      service.ports.map(({ name, port, isDefault }) => ({ Name: name, Port: port, ...set("Default", isDefault) })),
-    ),
-    ...set("SocketPath", service.socketPath),
-    ...set("Locality", service.locality && { Region: service.locality.region, Zone: service.locality.zone }),
-    ...set("Weights", service.weights && { Passing: service.weights.passing, Warning: service.weights.warning }),
-    ...set("EnableTagOverride", service.enableTagOverride),
-    // Consul's own command drops the token of a definition. If ACLs require a token, the agent then
-    // cannot register the service in the catalog.
-    ...set("Token", service.token),
-    ...set("Checks", service.checks.map(checkBody)),
-    ...set("Proxy", service.proxy as ExactJson | undefined),
-    ...set("Connect", connectBody(service)),
-  };
+// Consul's own command drops the token of a definition. If ACLs require a token, the agent then
+// cannot register the service in the catalog. So the token stays.
+const writeService = jsonWriter(
+  variant(
+    serviceDefinitionTable,
+    { Ports: list(variant(portTable, { Default: { isAlwaysShown: false } })), Proxy: null, Connect: null },
+    "Kind ID Name Tags Address TaggedAddresses Meta Port Ports SocketPath Locality ...",
+  ),
+);
+
+export function registrationBody(service: ServiceDefinition): JsonObject {
+  const { checks, proxy = null, connectNative, sidecar } = service;
+  return withoutEmpty({
+    ...JSON.parse(writeService(service)),
+    Checks: checks.map(checkBody),
+    Proxy: proxy,
+    Connect: { ...(connectNative && { Native: true }), ...(sidecar && { SidecarService: registrationBody(sidecar) }) },
+  });
 }
 
-function connectBody({ connectNative, sidecar }: ServiceDefinition): ExactJson | undefined {
-  if (!connectNative && sidecar === undefined) return undefined;
-  return { ...set("Native", connectNative), ...(sidecar !== undefined && { SidecarService: registrationBody(sidecar) }) };
-}
+const serviceCheck = renamed(
+  variant(checkDefinitionTable, { ServiceID: null, Token: null }),
+  (name) => ({ ID: "CheckID", ScriptArgs: "Args" })[name] ?? name,
+);
 
-function taggedAddressesBody(addresses: NonNullable<ServiceDefinition["taggedAddresses"]>): ExactJson {
-  return Object.fromEntries(Object.entries(addresses).map(([tag, { address, port }]) => [tag, { Address: address, Port: port }]));
-}
-
-function checkBody(check: CheckDefinition): ExactJson {
-  return {
-    ...set("CheckID", check.id),
-    ...set("Name", check.name),
-    ...set("Notes", check.notes),
-    ...set("Status", check.status),
-    ...set("Args", check.args),
-    ...set("HTTP", check.http),
-    ...set("Header", check.header),
-    ...set("Method", check.method),
-    ...set("Body", check.body),
-    ...set("TCP", check.tcp),
-    ...set("GRPC", check.grpc),
-    ...set("UDP", check.udp),
-    ...set("H2PING", check.h2ping),
-    ...set("OSService", check.osService),
-    ...set("GRPCUseTLS", check.grpcUseTls),
-    ...set("TCPUseTLS", check.tcpUseTls),
-    // TLS is the default here, so only its absence must be said.
-    ...(check.h2ping !== "" && !check.h2pingUseTls && { H2PingUseTLS: false }),
-    ...set("DockerContainerID", check.dockerContainerId),
-    ...set("Shell", check.shell),
-    ...set("AliasNode", check.aliasNode),
-    ...set("AliasService", check.aliasService),
-    ...duration("TTL", check.ttl),
-    ...duration("Interval", check.interval),
-    ...duration("Timeout", check.timeout),
-    ...set("TLSServerName", check.tlsServerName),
-    ...set("TLSSkipVerify", check.tlsSkipVerify),
-    ...set("DisableRedirects", check.disableRedirects),
-    ...set("SuccessBeforePassing", check.successBeforePassing),
-    ...set("FailuresBeforeWarning", check.failuresBeforeWarning),
-    ...set("FailuresBeforeCritical", check.failuresBeforeCritical),
-    ...duration("DeregisterCriticalServiceAfter", check.deregisterCriticalServiceAfter),
-    ...set("OutputMaxSize", check.outputMaxSize),
-  };
-}
-
-function duration(name: string, millis: number): Readonly<Record<string, ExactJson>> {
-  return millis === 0 ? {} : { [name]: formatDuration(millis) };
-}
-
-/** Returns an object with one field, or an empty one if the value is Go's zero value. */
-function set(name: string, value: ExactJson | undefined): Readonly<Record<string, ExactJson>> {
-  const zero = value === undefined || value === "" || value === 0 || value === false;
-  const empty = typeof value === "object" && value !== null && Object.keys(value).length === 0;
-  return zero || empty ? {} : { [name]: value };
+function checkBody(check: CheckDefinition): JsonObject {
+  const fields = mapFields(serviceCheck, ({ kind, key }) => {
+    const value = check[key as keyof CheckDefinition] ?? null;
+    return kind === "millis" && value ? formatDuration(value as number) : value;
+  });
+  // TLS is the default for H2PING, so only its absence must be said.
+  const isSent = ([name, value]: [string, Json]) => (name === "H2PingUseTLS" ? check.h2ping !== "" && !value : !isEmpty(value));
+  return Object.fromEntries(Object.entries(fields).filter(isSent));
 }

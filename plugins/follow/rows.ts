@@ -1,13 +1,11 @@
 /** Turns the origin's changes into the operations that give this server's catalog the same rows. */
-import { type CatalogReader, caseInsensitiveKey, foldCase } from "../../core/agent/extension.ts";
+import { type CatalogReader, caseInsensitiveKey, foldCase, recordFromJson } from "../../core/agent/extension.ts";
 import {
   type Change,
   emptyBytes,
   fromBase64,
-  type JsonObject,
   type ServiceFields,
   type Steps,
-  type StringMap,
   deepEqual,
   type TxnOp,
 } from "../../core/plugin/mod.ts";
@@ -18,28 +16,12 @@ export interface Stream {
   readonly prefix?: string;
 }
 
-/** The fields of keys, nodes, services and checks in the API. Each record has only its own. */
+/** The fields of keys, and those that select other records. Each record has only its own. */
 interface Wire extends Readonly<Record<WireText, string>> {
   readonly Value: string | null;
   readonly ValueOmitted?: true;
-  readonly Tags: readonly string[];
-  readonly Meta: StringMap | null;
-  readonly TaggedAddresses?: JsonObject | null;
-  readonly Locality?: { readonly Region: string; readonly Zone: string };
-  readonly Port?: number;
-  readonly Ports?: readonly { readonly Name: string; readonly Port: number; readonly Default: boolean }[];
-  readonly Weights: { readonly Passing: number; readonly Warning: number };
-  readonly Kind?: string;
-  readonly SocketPath?: string;
-  readonly EnableTagOverride: boolean;
-  readonly Proxy: JsonObject;
-  readonly Connect: { readonly Native?: true };
-  readonly ExposedPort: number;
-  readonly Definition: JsonObject;
 }
-type WireText =
-  | ("Key" | "Flags" | "Prefix" | "ID" | "Node" | "Address" | "Datacenter" | "Service" | "CheckID" | "Name")
-  | ("Status" | "Notes" | "Output" | "ServiceID" | "ServiceName" | "Type" | "Interval" | "Timeout");
+type WireText = "Key" | "Flags" | "Prefix" | "ID" | "Node" | "Service" | "ServiceID" | "ServiceName";
 
 export interface WireChange {
   readonly Kind: string;
@@ -168,54 +150,19 @@ function keyOf({ Key: key, Value: value, Flags: flags }: Wire): TxnOp {
   return { ...keySetting, key, value: decoded.bytes, flags: Number.isSafeInteger(Number(flags)) ? Number(flags) : BigInt(flags) };
 }
 
-const localityOf = ({ Locality: given }: Wire) => given && { region: given.Region, zone: given.Zone };
-
 function nodeOf(wire: Wire): TxnOp {
-  const names = { id: wire.ID, node: wire.Node, address: wire.Address, datacenter: wire.Datacenter };
-  const taggedAddresses = (wire.TaggedAddresses ?? undefined) as StringMap | undefined;
-  const node = { ...names, taggedAddresses, meta: wire.Meta ?? undefined, locality: localityOf(wire), modifyIndex: 0 };
-  return { on: "node", verb: "set", node };
+  const { createIndex: _create, ...node } = recordFromJson.node(wire);
+  return { on: "node", verb: "set", node: { ...node, modifyIndex: 0 } };
 }
 
 function serviceOf(wire: Wire): ServiceFields {
-  // The catalog trusts these types, and would store what no client can read back.
-  if (!Array.isArray(wire.Tags) || ![wire.Port ?? 0, wire.Weights.Passing, wire.Weights.Warning].every(Number.isInteger))
-    throw new Error("the tags, port or weights of a service have a wrong type");
-  const tagged = Object.entries((wire.TaggedAddresses ?? {}) as Readonly<Record<string, { Address: string; Port: number }>>);
-  const addresses = tagged.map(([name, { Address: address, Port: port }]) => [name, { address, port }]);
-  return {
-    kind: wire.Kind ?? "",
-    id: wire.ID,
-    service: wire.Service,
-    tags: wire.Tags,
-    address: wire.Address,
-    taggedAddresses: addresses.length === 0 ? undefined : Object.fromEntries(addresses),
-    meta: wire.Meta ?? undefined,
-    port: wire.Port ?? 0,
-    ports: wire.Ports?.map(({ Name: name, Port: port, Default: isDefault }) => ({ name, port, isDefault })),
-    socketPath: wire.SocketPath,
-    locality: localityOf(wire),
-    weights: { passing: wire.Weights.Passing, warning: wire.Weights.Warning },
-    enableTagOverride: wire.EnableTagOverride,
-    proxy: wire.Kind === undefined ? undefined : wire.Proxy,
-    connectNative: wire.Connect.Native === true,
-  };
+  const service = recordFromJson.service(wire);
+  // The catalog would store a fraction, which no client can read back.
+  if (![service.port, service.weights.passing, service.weights.warning].every(Number.isInteger))
+    throw new Error("the port or the weights of a service have a wrong type");
+  return service;
 }
 
 function checkOf(wire: Wire): TxnOp {
-  const check = {
-    checkId: wire.CheckID,
-    name: wire.Name,
-    status: wire.Status,
-    notes: wire.Notes,
-    output: wire.Output,
-    serviceId: wire.ServiceID,
-    type: wire.Type,
-    interval: wire.Interval || undefined,
-    timeout: wire.Timeout || undefined,
-    exposedPort: wire.ExposedPort || undefined,
-    definition: wire.Definition,
-    modifyIndex: 0,
-  };
-  return { on: "check", verb: "set", node: wire.Node, check };
+  return { on: "check", verb: "set", node: wire.Node, check: { ...recordFromJson.check(wire), modifyIndex: 0 } };
 }

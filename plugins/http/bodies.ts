@@ -2,9 +2,9 @@
 import { defaultPort } from "../../core/catalog/model/ports.ts";
 import { formatDuration, millisOfNanoseconds, parseDuration } from "../../core/go/duration.ts";
 import { setOwn } from "../../core/go/text.ts";
-import type { CheckFields, ServiceAddress, ServiceFields, Weights } from "../../core/catalog/model/records.ts";
-import { type JsonObject, type StringMap, withoutEmpty } from "../../core/types/json.ts";
-import { laterCheck, laterNode, laterRegistration, laterService, tenancy } from "../../core/definitions/later-fields.ts";
+import type { Locality, ServiceFields } from "../../core/catalog/model/records.ts";
+import type { StringMap } from "../../core/types/json.ts";
+import { laterCheck, laterNode, laterRegistration, laterService, tenancy } from "../../core/config/definitions/later-fields.ts";
 import type { HttpRequest } from "./route.ts";
 import {
   any,
@@ -15,19 +15,26 @@ import {
   decodeAs,
   float64,
   type GoType,
-  int,
   lenient,
   map,
   slice,
   string,
   struct,
-  uint64,
 } from "../../core/go/json-decode.ts";
 import { JsonError, readJson } from "../../core/go/json.ts";
-import { proxyRecord } from "../../core/connect/proxy-shape.ts";
-import { localityField, localityType, proxyType } from "./registration/proxy.ts";
 import { HttpError } from "./reply.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
+import { goFields, proxyType } from "./registration/go-types.ts";
+import { jsonReader } from "../../core/schema/read.ts";
+import {
+  checkFieldsTable,
+  checkTable,
+  healthDefinitionShape,
+  localityTable,
+  nodeTable,
+  serviceFieldsTable,
+  serviceTable,
+} from "../../core/catalog/model/record-tables.ts";
 
 /** The maximum size of a JSON body. Transactions have their own limit. */
 export const jsonBodyBytesMax = 1 << 20;
@@ -73,31 +80,11 @@ function enterpriseHint(problem: string): string {
     : problem;
 }
 
-const weights = struct("structs.Weights", { Passing: int, Warning: int });
-const serviceAddress = struct("structs.ServiceAddress", { Address: string, Port: int });
 const connect = lenient(struct("structs.ServiceConnect", { Native: bool, SidecarService: any }));
 
 export const nodeService = struct(
   "structs.NodeService",
-  {
-    Kind: string,
-    ID: string,
-    Service: string,
-    Tags: slice(string),
-    Address: string,
-    TaggedAddresses: map(serviceAddress),
-    Meta: map(string),
-    Port: int,
-    Ports: slice(struct("structs.ServicePort", { Name: string, Port: int, Default: bool })),
-    Weights: weights,
-    EnableTagOverride: bool,
-    SocketPath: string,
-    Locality: localityType,
-    Proxy: proxyType,
-    Connect: connect,
-    CreateIndex: uint64,
-    ModifyIndex: uint64,
-  },
+  { ...goFields(serviceTable), Proxy: proxyType, Connect: connect },
   laterService,
 );
 
@@ -120,77 +107,18 @@ const durationNanoseconds = custom(any, (value) => Math.round(millisOf(value) * 
 
 const definition = lenient(
   struct("structs.HealthCheckDefinition", {
-    HTTP: string,
-    TLSSkipVerify: bool,
-    Header: map(slice(string)),
-    Method: string,
-    Body: string,
-    TCP: string,
-    Interval: durationText,
-    OutputMaxSize: { kind: "uint64", safe: true },
-    Timeout: durationText,
-    DeregisterCriticalServiceAfter: durationText,
-    ScriptArgs: slice(string),
-    DockerContainerID: string,
-    Shell: string,
-    GRPC: string,
-    GRPCUseTLS: bool,
-    AliasNode: string,
-    AliasService: string,
+    ...goFields(healthDefinitionShape, { duration: durationText, uint: { kind: "uint64", safe: true } }),
     TTL: durationNanoseconds,
-    TLSServerName: string,
-    DisableRedirects: bool,
-    TCPUseTLS: bool,
-    UDP: string,
-    H2PING: string,
-    H2PingUseTLS: bool,
-    OSService: string,
-    SessionName: string,
     IntervalDuration: any,
     TimeoutDuration: any,
     DeregisterCriticalServiceAfterDuration: any,
   }),
 );
 
-export const healthCheck = struct(
-  "structs.HealthCheck",
-  {
-    Node: string,
-    CheckID: string,
-    Name: string,
-    Status: string,
-    Notes: string,
-    Output: string,
-    ServiceID: string,
-    ServiceName: string,
-    ServiceTags: slice(string),
-    Type: string,
-    Interval: string,
-    Timeout: string,
-    ExposedPort: int,
-    Definition: definition,
-    CreateIndex: uint64,
-    ModifyIndex: uint64,
-  },
-  laterCheck,
-);
+export const healthCheck = struct("structs.HealthCheck", { ...goFields(checkTable), Definition: definition }, laterCheck);
 
 /** A node in a transaction. */
-export const txnNode = struct(
-  "api.Node",
-  {
-    ID: string,
-    Node: string,
-    Address: string,
-    Datacenter: string,
-    TaggedAddresses: map(string),
-    Meta: map(string),
-    Locality: localityType,
-    CreateIndex: uint64,
-    ModifyIndex: uint64,
-  },
-  laterNode,
-);
+export const txnNode = struct("api.Node", goFields(nodeTable), laterNode);
 
 export const registerRequest = struct(
   "structs.RegisterRequest",
@@ -201,7 +129,7 @@ export const registerRequest = struct(
     Address: string,
     TaggedAddresses: map(string),
     NodeMeta: map(string),
-    Locality: localityType,
+    Locality: struct("structs.Locality", goFields(localityTable)),
     Service: nodeService,
     Check: healthCheck,
     Checks: slice(healthCheck),
@@ -248,63 +176,18 @@ export function stringMap(value: Decoded): StringMap | undefined {
   return out;
 }
 
+const [readService, readLocality] = [jsonReader(serviceFieldsTable), jsonReader(localityTable)];
+
 /** Reads a service from the body of /v1/catalog/register or of a transaction. */
 export function serviceFields(given: DecodedFields): ServiceFields {
-  const addresses = fields(given["TaggedAddresses"]);
-  const id = textOf(given["ID"]);
-  const service = textOf(given["Service"]);
-  const ports = list(given["Ports"]).map((port) => ({
-    name: textOf(port["Name"]),
-    port: number(port["Port"]),
-    isDefault: flag(port["Default"]),
-  }));
-  return {
-    kind: textOf(given["Kind"]),
-    id: id === "" ? service : id,
-    service,
-    tags: textsOf(given["Tags"]),
-    address: textOf(given["Address"]),
-    taggedAddresses: addresses === undefined ? undefined : serviceAddresses(addresses),
-    meta: stringMap(given["Meta"]),
-    port: number(given["Port"]) || defaultPort(ports),
-    ...(ports.length > 0 && { ports }),
-    ...(given["SocketPath"] ? { socketPath: textOf(given["SocketPath"]) } : {}),
-    ...localityField(given["Locality"]),
-    weights: weightsOf(fields(given["Weights"])),
-    enableTagOverride: flag(given["EnableTagOverride"]),
-    proxy: proxyRecord(given["Proxy"]),
-    connectNative: flag(fields(given["Connect"])?.["Native"]),
-  };
-}
-
-/** If one of the weights is invalid, both get their defaults. */
-function weightsOf(given: DecodedFields | undefined): Weights {
-  const passing = number(given?.["Passing"]);
-  const warning = number(given?.["Warning"]);
-  return passing < 1 || warning < 0 ? { passing: 1, warning: 1 } : { passing, warning };
-}
-
-function serviceAddresses(given: DecodedFields): Readonly<Record<string, ServiceAddress>> {
-  const out: Record<string, ServiceAddress> = {};
-  for (const [name, value] of Object.entries(given))
-    setOwn(out, name, { address: textOf(fields(value)?.["Address"]), port: number(fields(value)?.["Port"]) });
-  return out;
+  const service = readService(given);
+  return { ...service, id: service.id || service.service, port: service.port || defaultPort(service.ports) };
 }
 
 /** Reads a check from the body of /v1/catalog/register or of a transaction. */
-export function checkFields(given: DecodedFields): CheckFields {
-  const definition = (fields(given["Definition"]) ?? {}) as JsonObject;
-  return {
-    checkId: textOf(given["CheckID"]),
-    name: textOf(given["Name"]),
-    status: textOf(given["Status"]),
-    notes: textOf(given["Notes"]),
-    output: textOf(given["Output"]),
-    serviceId: textOf(given["ServiceID"]),
-    type: textOf(given["Type"]),
-    interval: textOf(given["Interval"]) || undefined,
-    timeout: textOf(given["Timeout"]) || undefined,
-    exposedPort: number(given["ExposedPort"]) || undefined,
-    definition: withoutEmpty(definition),
-  };
+export const checkFields = jsonReader(checkFieldsTable);
+
+/** Returns the field of a registration, or nothing. */
+export function localityField(given: Decoded): { readonly locality: Locality } | undefined {
+  return given ? { locality: readLocality(given as DecodedFields) } : undefined;
 }

@@ -1,5 +1,5 @@
 /** Derives schemas from the types with which the agent decodes bodies and writes config entries. */
-import type { Shape } from "../../core/connect/entry-shapes.ts";
+import type { Shape } from "../../core/schema/schema.ts";
 import type { JsonObject } from "../../core/plugin/mod.ts";
 import type { GoType } from "../http/internal.ts";
 import type { DecodedBody } from "./operation.ts";
@@ -15,6 +15,7 @@ const scalars = {
   uint64: json.uint64,
   float32: json.number,
   float64: json.number,
+  millis: json.int64,
   duration: json.duration,
   bytes: json.base64,
   any: json.anything,

@@ -2,10 +2,8 @@
 import {
   base64,
   boolean,
-  duration,
   each,
   type Fields,
-  freeForm,
   indexes,
   int64,
   integer,
@@ -16,135 +14,101 @@ import {
   object,
   oneOf,
   orNull,
+  type Schema,
   string,
-  stringMap,
-  strings,
   time,
   uint64,
 } from "./schema.ts";
+import {
+  addressTable,
+  checkTable,
+  healthDefinitionShape,
+  localityTable,
+  nodeTable,
+  portTable,
+  sessionTable,
+  weightsTable,
+} from "../../core/catalog/model/record-tables.ts";
+import { catalogService } from "../../core/catalog/model/record-variants.ts";
+import { millis, type Shape, type StructShape } from "../../core/schema/schema.ts";
+import { variant } from "../../core/schema/table.ts";
+import { agentProxyShape, proxyShape } from "../../core/connect/proxy-shape.ts";
+import { shapeSchema } from "./derived.ts";
 
-export const nodeHead: Fields = {
-  ID: [string, "A UUID, or empty."],
-  Node: [string, "The name of the node."],
-  Address: string,
-  TaggedAddresses: [orNull(stringMap), "Further addresses, such as `lan` and `wan`."],
-};
+/** Descriptions, by the names of fields. */
+type Notes = Readonly<Record<string, string>>;
 
-export const locality = named("Locality", "Where a node or an instance runs.", object(each("Region Zone", string)));
+/** The structs that have a name in the document, by their fields. */
+const references = new Map<StructShape["fields"], Schema>();
 
-export const node = named(
-  "Node",
-  "A machine in the catalog.",
-  object({ ...nodeHead, Datacenter: string, Meta: orNull(stringMap), "Locality?": locality, ...indexes }),
-);
+export function namedRecord(name: string, description: string, shape: StructShape, notes: Notes = {}): Schema {
+  const reference = named(name, description, object(recordFields(shape, notes)));
+  references.set(shape.fields, reference);
+  return reference;
+}
 
-const meshGateway = object({ "Mode?": string });
-
-const upstream = object({
-  ...each("DestinationType? DestinationNamespace? DestinationName? Datacenter? LocalBindAddress?", string),
-  ...each("DestinationPartition? DestinationPeer? LocalBindSocketPath? LocalBindSocketMode?", string),
-  "LocalBindPort?": integer,
-  "CentrallyConfigured?": boolean,
-  "Config?": orNull(freeForm),
-  MeshGateway: meshGateway,
-});
-
-const exposedPath = object({
-  ...each("ListenerPort? LocalPathPort?", integer),
-  ...each("Path? Protocol?", string),
-  "ParsedFromCheck?": boolean,
-});
-
-export const proxy = named(
-  "Proxy",
-  "The settings of a service that is a proxy or a gateway.",
-  object({
-    ...each("DestinationServiceName? DestinationServiceID? LocalServiceAddress?", string),
-    "LocalServicePort?": integer,
-    "Config?": freeForm,
-    "Upstreams?": list(upstream),
-    MeshGateway: meshGateway,
-    Expose: object({ "Checks?": boolean, "Paths?": list(exposedPath) }),
-    ...each("LocalServiceSocketPath? Mode? MutualTLSMode?", string),
-    "TransparentProxy?": object({ "OutboundListenerPort?": integer, "DialedDirectly?": boolean }),
-    "AccessLogs?": object({
-      ...each("Enabled? DisableListenerLogs?", boolean),
-      ...each("Type? Path? JSONFormat? TextFormat?", string),
+/** The fields of a record as `jsonWriter` writes them. Those after Consul 1.8 are not required. */
+export function recordFields({ fields }: StructShape, notes: Notes = {}): Fields {
+  // Only the wire has a field of any type: `Connect.SidecarService`.
+  const written = Object.entries(fields).filter(([, shape]) => shape.kind !== "any");
+  return Object.fromEntries(
+    written.map(([name, shape]) => {
+      // Consul 1.8 also has null for the empty maps of a proxy and of a check's definition.
+      const mayBeNull =
+        shape.kind === "map"
+          ? shape.isAlwaysShown || !shape.key
+          : shape.isAlwaysShown && (shape.isOptional || shape.kind === "list");
+      const schema = mayBeNull ? orNull(valueSchema(shape)) : valueSchema(shape);
+      const isRequired = shape.isAlwaysShown && !(shape.isSparse && shape.isSentOnlyIfSet);
+      return [isRequired ? name : `${name}?`, name in notes ? [schema, notes[name]] : schema];
     }),
-    "EnvoyExtensions?": list(
-      object({ ...each("Name ConsulVersion EnvoyVersion", string), Required: boolean, Arguments: orNull(freeForm) }),
-    ),
-  }),
+  ) as Fields;
+}
+
+function valueSchema(shape: Shape): Schema {
+  if (shape.kind === "struct") return references.get(shape.fields) ?? object(recordFields(shape));
+  if (shape.kind === "list" || shape.kind === "map") return (shape.kind === "list" ? list : map)(valueSchema(shape.of));
+  if (shape.kind === "millis") return { ...int64, description: "Nanoseconds." };
+  return shape.kind === "uint" ? int64 : shape.choices ? oneOf(...shape.choices) : shapeSchema(shape);
+}
+
+namedRecord("Locality", "Where a node or an instance runs.", localityTable);
+namedRecord("Weights", "The weight of an instance in SRV records, by its status.", weightsTable);
+namedRecord("ServiceAddress", "A further address of an instance.", addressTable);
+namedRecord("ServicePort", "A named port of an instance.", portTable);
+// The agent's form requires fewer fields, so its schema fits both.
+references.set(
+  proxyShape.fields,
+  namedRecord("Proxy", "The settings of a service that is a proxy or a gateway.", agentProxyShape),
 );
 
-export const connect = object({ "Native?": boolean });
-export const weights = named(
-  "Weights",
-  "The weight of an instance in SRV records, by its status.",
-  object(each("Passing Warning", integer)),
-);
-export const addresses = map(
-  named("ServiceAddress", "A further address of an instance.", object({ Address: string, Port: integer })),
-);
-export const ports = list(
-  named("ServicePort", "A named port of an instance.", object({ Name: string, Port: integer, Default: boolean })),
-);
-
-export const serviceHead: Fields = {
-  "Kind?": [string, "`connect-proxy` or a kind of gateway. Absent for an ordinary service."],
-  ID: [string, "Unique on its node."],
-  Service: [string, "The name of the service."],
-  Tags: orNull(strings),
-  Address: [string, "If it is empty, use the address of the node."],
-  "TaggedAddresses?": addresses,
-  Meta: orNull(stringMap),
-  "Port?": integer,
-  "Ports?": ports,
-  "SocketPath?": [string, "The Unix socket of the service, instead of an address and a port."],
-  "Locality?": locality,
-  Weights: weights,
-  EnableTagOverride: boolean,
+export const nodeNotes: Notes = {
+  ID: "A UUID, or empty.",
+  Node: "The name of the node.",
+  TaggedAddresses: "Further addresses, such as `lan` and `wan`.",
 };
+export const node = namedRecord("Node", "A machine in the catalog.", nodeTable, nodeNotes);
 
-export const serviceFields: Fields = {
-  ...serviceHead,
-  Proxy: proxy,
-  Connect: connect,
-  "PeerName?": [string, "Always empty."],
-  ...indexes,
+export const serviceNotes: Notes = {
+  Kind: "`connect-proxy` or a kind of gateway. Absent for an ordinary service.",
+  ID: "Unique on its node.",
+  Service: "The name of the service.",
+  Address: "If it is empty, use the address of the node.",
+  SocketPath: "The Unix socket of the service, instead of an address and a port.",
+  PeerName: "Always empty.",
 };
+export const serviceFields = recordFields(variant(catalogService, { PeerName: { isAlwaysShown: false } }), serviceNotes);
 export const service = named("Service", "An instance of a service in the catalog.", object(serviceFields));
-
-const definition = object({
-  ...each("Interval? Timeout? DeregisterCriticalServiceAfter?", duration),
-  ...each("HTTP? Method? Body? TCP? UDP? GRPC? H2PING? TLSServerName? OSService?", string),
-  ...each("DockerContainerID? Shell? AliasNode? AliasService? SessionName?", string),
-  ...each("TLSSkipVerify? GRPCUseTLS? TCPUseTLS? H2PingUseTLS? DisableRedirects?", boolean),
-  "Header?": orNull(map(strings)),
-  "ScriptArgs?": strings,
-  "OutputMaxSize?": integer,
-  "TTL?": [int64, "Nanoseconds."],
-});
 
 export const status = [string, "`passing`, `warning` or `critical`."] as const;
 
-export const check = named(
-  "Check",
-  "A health check with its latest result.",
-  object({
-    ...each("Node CheckID Name", string),
-    Status: status,
-    ...each("Notes Output", string),
-    ServiceID: [string, "Empty for a check of the node."],
-    ServiceName: string,
-    ServiceTags: orNull(strings),
-    Type: [string, "Such as `http`, `tcp` or `ttl`."],
-    ...each("Interval? Timeout?", string),
-    "ExposedPort?": integer,
-    Definition: definition,
-    ...indexes,
-  }),
-);
+references.set(healthDefinitionShape.fields, valueSchema(variant(healthDefinitionShape, { TTL: millis })));
+
+export const check = namedRecord("Check", "A health check with its latest result.", checkTable, {
+  Status: status[1],
+  ServiceID: "Empty for a check of the node.",
+  Type: "Such as `http`, `tcp` or `ttl`.",
+});
 
 export const instance = named(
   "CheckedInstance",
@@ -162,20 +126,7 @@ export const keyFields: Fields = {
 };
 export const key = named("KeyValue", "A key with its value.", object(keyFields));
 
-export const session = named(
-  "Session",
-  "A session, which can hold locks.",
-  object({
-    ...each("ID Name Node", string),
-    LockDelay: [int64, "Nanoseconds."],
-    Behavior: oneOf("release", "delete"),
-    TTL: string,
-    NodeChecks: orNull(strings),
-    ServiceChecks: orNull(list(object(each("ID Namespace", string)))),
-    "Checks?": strings,
-    ...indexes,
-  }),
-);
+export const session = namedRecord("Session", "A session, which can hold locks.", sessionTable);
 
 export const coordinate = named(
   "Coordinate",

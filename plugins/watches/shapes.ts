@@ -3,130 +3,67 @@
  * encodes these again. As a result, fields have the order of those types, unknown fields are
  * dropped, and missing fields appear with their zero value. This file does the same.
  */
-import { type ExactJson, isObject } from "../../core/types/json.ts";
+import { type ExactJson, isEmpty, isObject, type Json } from "../../core/types/json.ts";
+import { anything, int, list, map, type Shape, shown, struct, type StructShape, text, zeroOf } from "../../core/schema/schema.ts";
+import { mapFields, variant } from "../../core/schema/table.ts";
+import { nodeTable } from "../../core/catalog/model/record-tables.ts";
+import { agentService, clientCheck } from "../../core/catalog/model/record-variants.ts";
 
-/** A field's name and a function that returns its value. "omit" leaves the field out. */
-type Field = readonly [name: string, show: (value: ExactJson | undefined) => ExactJson | "omit"];
+const allShown = (fields: StructShape["fields"]) => struct(mapFields(struct(fields), shown));
 
-const or =
-  (zero: ExactJson): Field[1] =>
-  (value) =>
-    value ?? zero;
-const orOmit: Field[1] = (value) => (value === undefined || value === null || value === "" ? "omit" : value);
-const map: Field[1] = (value) => (isObject(value) ? sorted(value) : null);
+const pair = allShown({
+  Key: text,
+  CreateIndex: int,
+  ModifyIndex: int,
+  LockIndex: int,
+  Flags: int,
+  Value: anything,
+  Session: text,
+});
+const event = allShown({
+  ID: text,
+  Name: text,
+  Payload: anything,
+  NodeFilter: text,
+  ServiceFilter: text,
+  TagFilter: text,
+  Version: int,
+  LTime: int,
+});
 
-const indexes: readonly Field[] = [
-  ["CreateIndex", or(0)],
-  ["ModifyIndex", or(0)],
-];
+const localService = variant(agentService, { Proxy: anything, Connect: anything, Datacenter: null });
+const service = variant(
+  localService,
+  { CreateIndex: shown(int), ModifyIndex: shown(int) },
+  "... ContentHash Proxy Connect Locality",
+);
+const node = variant(nodeTable, {}, "... Locality");
+const instance = allShown({ Node: node, Service: service, Checks: list(clientCheck) });
 
-const pairFields: readonly Field[] = [
-  ["Key", or("")],
-  ...indexes,
-  ["LockIndex", or(0)],
-  ["Flags", or(0)],
-  ["Value", or(null)],
-  ["Session", or("")],
-];
+const showing = (shape: Shape) => (response: ExactJson | undefined) => reshape(shape, response);
 
-const nodeFields: readonly Field[] = [
-  ["ID", or("")],
-  ["Node", or("")],
-  ["Address", or("")],
-  ["Datacenter", or("")],
-  ["TaggedAddresses", map],
-  ["Meta", map],
-  ...indexes,
-];
-
-const definitionFields: readonly Field[] = [
-  ["Interval", or("0s")],
-  ["Timeout", or("0s")],
-  ["DeregisterCriticalServiceAfter", or("0s")],
-  ["HTTP", or("")],
-  ["Header", map],
-  ["Method", or("")],
-  ["Body", or("")],
-  ["TLSSkipVerify", or(false)],
-  ["TCP", or("")],
-];
-
-const checkFields: readonly Field[] = [
-  ["Node", or("")],
-  ["CheckID", or("")],
-  ["Name", or("")],
-  ["Status", or("")],
-  ["Notes", or("")],
-  ["Output", or("")],
-  ["ServiceID", or("")],
-  ["ServiceName", or("")],
-  ["ServiceTags", or(null)],
-  ["Type", or("")],
-  ["Definition", (value) => shape(definitionFields, value)],
-  ...indexes,
-];
-
-const serviceFields: readonly Field[] = [
-  ["Kind", orOmit],
-  ["ID", or("")],
-  ["Service", or("")],
-  ["Tags", or(null)],
-  ["Meta", map],
-  ["Port", or(0)],
-  ["Address", or("")],
-  ["TaggedAddresses", (value) => (isObject(value) && Object.keys(value).length > 0 ? sorted(value) : "omit")],
-  ["Weights", or({ Passing: 0, Warning: 0 })],
-  ["EnableTagOverride", or(false)],
-  ...indexes,
-  ["ContentHash", orOmit],
-  ["Proxy", orOmit],
-  ["Connect", orOmit],
-];
-
-const entryFields: readonly Field[] = [
-  ["Node", (value) => shape(nodeFields, value)],
-  ["Service", (value) => shape(serviceFields, value)],
-  ["Checks", (value) => list(checkFields, value)],
-];
-
-const eventFields: readonly Field[] = [
-  ["ID", or("")],
-  ["Name", or("")],
-  ["Payload", or(null)],
-  ["NodeFilter", or("")],
-  ["ServiceFilter", or("")],
-  ["TagFilter", or("")],
-  ["Version", or(0)],
-  ["LTime", or(0)],
-];
-
-/** `answer` is undefined for status 404. */
+/** Each takes the body of a response, or undefined for status 404. */
 export const watchShapes = {
-  pair: (answer: ExactJson | undefined): ExactJson =>
-    Array.isArray(answer) && answer.length > 0 ? shape(pairFields, answer[0]) : null,
-  pairs: (answer: ExactJson | undefined): ExactJson => list(pairFields, answer),
-  nodes: (answer: ExactJson | undefined): ExactJson => list(nodeFields, answer),
-  checks: (answer: ExactJson | undefined): ExactJson => list(checkFields, answer),
-  events: (answer: ExactJson | undefined): ExactJson => list(eventFields, answer),
-  service: (answer: ExactJson | undefined): ExactJson =>
-    shape(
-      serviceFields.filter((field) => !indexes.includes(field)),
-      answer,
-    ),
-  instances: (answer: ExactJson | undefined): ExactJson => list(entryFields, answer),
-  tagsByService: (answer: ExactJson | undefined): ExactJson => (isObject(answer) ? sorted(answer) : null),
+  pair: (response: ExactJson | undefined): ExactJson =>
+    Array.isArray(response) && response.length > 0 ? reshape(pair, response[0]) : null,
+  pairs: showing(list(pair)),
+  nodes: showing(list(node)),
+  checks: showing(list(clientCheck)),
+  events: showing(list(event)),
+  service: showing(localService),
+  instances: showing(list(instance)),
+  tagsByService: showing(map(anything)),
 } as const;
 
-function list(fields: readonly Field[], value: ExactJson | undefined): ExactJson {
-  return Array.isArray(value) ? value.map((item: ExactJson) => shape(fields, item)) : null;
-}
-
-function shape(fields: readonly Field[], value: ExactJson | undefined): ExactJson {
-  const object = isObject(value) ? value : {};
-  return Object.fromEntries(fields.map(([name, show]) => [name, show(object[name])]).filter(([, shown]) => shown !== "omit"));
-}
-
-function sorted(object: { readonly [key: string]: ExactJson }): ExactJson {
-  const keys = Object.keys(object).sort();
-  return Object.fromEntries(keys.map((key) => [key, object[key] as ExactJson]));
+function reshape(shape: Shape, value: ExactJson | undefined): ExactJson {
+  if (shape.kind === "list") return Array.isArray(value) ? value.map((item) => reshape(shape.of, item)) : null;
+  if (shape.kind === "map")
+    return isObject(value) ? Object.fromEntries(Object.entries(value).sort(([left], [right]) => (left < right ? -1 : 1))) : null;
+  if (shape.kind !== "struct") return value ?? zeroOf(shape);
+  const members = isObject(value) ? value : {};
+  const kept = Object.entries(shape.fields).filter(([name, field]) => {
+    const member = (members[name] ?? null) as Json;
+    return field.isAlwaysShown || (field.kind === "any" ? member !== null : !isEmpty(member));
+  });
+  return Object.fromEntries(kept.map(([name, field]) => [name, reshape(field, members[name])]));
 }

@@ -3,7 +3,7 @@
  * back what an HTTP/2 server of Node.js sent.
  */
 import { runGrpc, runHttp2Ping, runSecureTcp } from "../../core/agent/checks/connections.ts";
-import type { CheckDefinition } from "../../core/definitions/definitions.ts";
+import type { CheckDefinition } from "../../core/config/definitions/definitions.ts";
 import type { ByteStream, TlsOptions } from "../../core/ports/streams.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";
 import { type Bytes, fromHex, toHex, utf8 } from "../../core/types/bytes.ts";

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { checkDefinition } from "../../core/definitions/defaults.ts";
+import { checkDefinition } from "../../core/config/definitions/defaults.ts";
 import type { Plugin } from "../../core/plugin/plugin.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { httpRoutes } from "../../plugins/http/extension.ts";

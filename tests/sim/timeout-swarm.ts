@@ -13,7 +13,7 @@
  */
 import { check, Violation } from "../simulator/checkers/violation.ts";
 import type { SimHost } from "../simulator/host.ts";
-import { checkDefinition } from "../../core/definitions/defaults.ts";
+import { checkDefinition } from "../../core/config/definitions/defaults.ts";
 import { pauseAwareClock } from "../../core/ports/clock.ts";
 import { below, randomBetween, type Random } from "../../core/ports/random.ts";
 import { utf8 } from "../../core/types/bytes.ts";

@@ -2,7 +2,7 @@
  * Checks that speak over a connection of their own: TLS, an HTTP/2 ping, gRPC's health protocol;
  * and UDP. Each function returns the result in Consul's words, and never rejects.
  */
-import type { CheckDefinition } from "../../definitions/definitions.ts";
+import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import type { Http2Client, Http2Headers, Http2Stream } from "../../ports/http2.ts";
 import type { ByteStream } from "../../ports/streams.ts";
 import { CancelSource } from "../../time/cancel-source.ts";

@@ -3,7 +3,7 @@
  *
  *   create ──its ID──► start: the output ──► inspect: the exit code
  */
-import type { CheckDefinition } from "../../definitions/definitions.ts";
+import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import type { HttpClientRequest, HttpClientResponse } from "../../ports/mod.ts";
 import { type Bytes, concat, emptyBytes, text, utf8 } from "../../types/bytes.ts";
 import { AgentError, badRequest, messageOf, rejected } from "../../types/errors.ts";

@@ -5,8 +5,8 @@
 import { readUntil } from "../../ports/clock.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import type { CheckFields, CheckStatus } from "../../catalog/model/records.ts";
-import { ignoredKinds } from "../../definitions/check-kind.ts";
-import type { CheckDefinition } from "../../definitions/definitions.ts";
+import { ignoredKinds } from "../../config/definitions/check-kind.ts";
+import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import type { Alarms, Logger, Metrics, Random, Timer } from "../../ports/mod.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";

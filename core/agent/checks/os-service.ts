@@ -2,7 +2,7 @@
  * The state of a service of the operating system, as systemd reports it. Consul documents such
  * checks for systemd, but has built them for Windows only.
  */
-import type { CheckDefinition } from "../../definitions/definitions.ts";
+import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import { text } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { CheckOutcome } from "./checks.ts";

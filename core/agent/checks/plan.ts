@@ -1,8 +1,8 @@
 /**
  * Derives from a check's definition whether it can run here, how often, and its output limit.
  */
-import { checkKind } from "../../definitions/check-kind.ts";
-import type { CheckDefinition } from "../../definitions/definitions.ts";
+import { checkKind } from "../../config/definitions/check-kind.ts";
+import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import type { Millis } from "../../types/ids.ts";
 
 export type CheckPlan =

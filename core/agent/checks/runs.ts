@@ -1,7 +1,7 @@
 /** One run of a check through a port, with its result in Consul's words. A run never rejects. */
 import { shownUrl } from "../../go/http-url.ts";
 import type { CheckStatus } from "../../catalog/model/records.ts";
-import type { CheckDefinition } from "../../definitions/definitions.ts";
+import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import type { Address } from "../../ports/net.ts";
 import type { Clock, Datagrams, Host, Http2, HttpClient, ProcessRunner, Streams, Tls, TlsOptions } from "../../ports/mod.ts";
 import { text, utf8 } from "../../types/bytes.ts";

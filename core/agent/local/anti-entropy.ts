@@ -39,6 +39,8 @@ import { checkKey, type LocalState, serviceKey } from "./local.ts";
 import { RowOwners } from "./row-owners.ts";
 import { SyncWaiters } from "./sync-waiters.ts";
 import { NameMap, sameName } from "../../types/names.ts";
+import { equality, keysOf } from "../../schema/table.ts";
+import { serviceFieldsTable } from "../../catalog/model/record-tables.ts";
 
 const fullSyncInterval: Millis = 60_000;
 const retryInterval: Millis = 15_000;
@@ -621,15 +623,18 @@ function sameNode(theirs: NodeRecord, ours: NodeInfo, wasAccepted: boolean): boo
  * service, it would be useless to send it again for those.
  */
 function sameService(theirs: ServiceRecord, ours: ServiceFields, wasAccepted: boolean): boolean {
-  const { node: _node, createIndex: _create, modifyIndex: _modify, ...fields } = theirs;
-  const split = ({ ports, socketPath, locality, proxy, taggedAddresses = {}, ...known }: ServiceFields) => {
-    // Consul's servers add a virtual IP under such a name.
-    const addresses = Object.entries(taggedAddresses).filter(([name]) => !name.startsWith("consul-virtual"));
-    return { known: [known, Object.fromEntries(addresses)], later: { ports, socketPath, locality, proxy } };
-  };
-  const [left, right] = [split(fields), split(ours)];
-  return deepEqual(left.known, right.known) && (wasAccepted ? isPartOf : deepEqual)(left.later, right.later);
+  // Consul's servers add a virtual IP under such a name.
+  const addresses = ({ taggedAddresses = {} }: ServiceFields) =>
+    Object.fromEntries(Object.entries(taggedAddresses).filter(([name]) => !name.startsWith("consul-virtual")));
+  return (
+    sameOldFields(theirs, ours) &&
+    deepEqual(addresses(theirs), addresses(ours)) &&
+    newerKeys.every((key) => (wasAccepted ? isPartOf : deepEqual)(theirs[key], ours[key]))
+  );
 }
+
+const newerKeys = [...keysOf(serviceFieldsTable, (shape) => shape.isSentOnlyIfSet), "proxy" as const];
+const sameOldFields = equality(serviceFieldsTable, "taggedAddresses", ...newerKeys);
 
 /** True if `part` is `whole` with some fields left out, at any depth. */
 function isPartOf(part: unknown, whole: unknown): boolean {

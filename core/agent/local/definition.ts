@@ -2,35 +2,38 @@
  * Turns a definition, as a person wrote it, into the catalog's record, with the defaults of Consul
  * 1.8. Also decides which definitions this agent refuses.
  */
-import { checkType } from "../../definitions/check-kind.ts";
+import { checkType } from "../../config/definitions/check-kind.ts";
 import { defaultPort } from "../../catalog/model/ports.ts";
 import type { CheckFields, ServiceAddress, ServiceFields } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../../definitions/definitions.ts";
+import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../../config/definitions/definitions.ts";
 import { formatDuration } from "../../go/duration.ts";
 import { type AgentError, rejected } from "../../types/errors.ts";
 import type { JsonObject } from "../../types/json.ts";
 import type { LocalService } from "../../api/local.ts";
 import { sameName } from "../../types/names.ts";
+import { without } from "../../schema/table.ts";
+import { serviceColumns } from "../../catalog/model/record-tables.ts";
+
+/** The properties that a record takes from its definition. The token is not among them. */
+type SharedKey = Exclude<keyof ServiceFields, "service" | "ports">;
+const sharedProperties = Object.entries(without(serviceColumns, "service", "ports")).map(
+  ([key, [, shape]]) => [key as SharedKey, shape] as const,
+);
 
 export function serviceFields(definition: ServiceDefinition): ServiceFields {
-  return {
-    kind: definition.kind,
-    id: definition.id === "" ? definition.name : definition.id,
-    service: definition.name,
-    tags: definition.tags,
-    address: definition.address,
+  const { name, ports } = definition;
+  const shared: Record<string, unknown> = {};
+  for (const [key, shape] of sharedProperties) if (definition[key] || !shape.isRare) shared[key] = definition[key];
+  return Object.assign(shared as Pick<ServiceDefinition, SharedKey>, {
+    id: definition.id || name,
+    service: name,
     taggedAddresses: withIpAddresses(definition),
-    meta: definition.meta,
-    port: definition.port || defaultPort(definition.ports),
-    ...(definition.ports.length > 0 && { ports: definition.ports }),
-    ...(definition.socketPath && { socketPath: definition.socketPath }),
-    ...(definition.locality && { locality: definition.locality }),
+    port: definition.port || defaultPort(ports),
+    ...(ports.length > 0 && { ports }),
     weights: definition.weights ?? { passing: 1, warning: 1 },
-    enableTagOverride: definition.enableTagOverride,
     proxy: withUpstreamTypes(definition.proxy),
-    connectNative: definition.connectNative,
-  };
+  });
 }
 
 /** Returns the record of a check before its first run. */

@@ -6,8 +6,8 @@ import type { CheckRecord } from "../../catalog/model/records.ts";
 import { Fields } from "../../codec/fields.ts";
 import { decode, type Encodable, encode, Malformed } from "../../codec/msgpack.ts";
 import type { ServiceConfig } from "../../connect/service-config.ts";
-import { checkDefinition, serviceDefinition } from "../../definitions/defaults.ts";
-import type { CheckDefinition, ServiceDefinition } from "../../definitions/definitions.ts";
+import { checkDefinition, serviceDefinition } from "../../config/definitions/defaults.ts";
+import type { CheckDefinition, ServiceDefinition } from "../../config/definitions/definitions.ts";
 import {
   decodeCheck,
   decodeService,
@@ -16,10 +16,13 @@ import {
   enterpriseField,
   requireLocal,
 } from "../../endpoints/wire/records.ts";
-import { decodeJson, millisField } from "../../endpoints/wire/values.ts";
+import { decodeJson } from "../../endpoints/wire/values.ts";
 import type { EpochMillis } from "../../types/ids.ts";
 import { isObject, type Json, type JsonObject, withoutEmpty } from "../../types/json.ts";
 import { serviceFields } from "./definition.ts";
+import { mapFields, variant } from "../../schema/table.ts";
+import { checkDefinitionTable } from "../../config/definitions/tables.ts";
+import { wireReader } from "../../endpoints/wire/record-codec.ts";
 
 /** The content of one file. */
 export interface FileContent<Item> {
@@ -59,52 +62,18 @@ export function readServiceFile({ Service: given, ...others }: JsonObject): File
   };
 }
 
-/** The fields of Consul's `ChkType`, by ours. */
-const texts = {
-  http: "HTTP",
-  method: "Method",
-  body: "Body",
-  tcp: "TCP",
-  udp: "UDP",
-  grpc: "GRPC",
-  h2ping: "H2PING",
-  osService: "OSService",
-  dockerContainerId: "DockerContainerID",
-  shell: "Shell",
-  aliasNode: "AliasNode",
-  aliasService: "AliasService",
-  tlsServerName: "TLSServerName",
-} as const;
-const flags = {
-  grpcUseTls: "GRPCUseTLS",
-  tcpUseTls: "TCPUseTLS",
-  h2pingUseTls: "H2PingUseTLS",
-  tlsSkipVerify: "TLSSkipVerify",
-  disableRedirects: "DisableRedirects",
-} as const;
-const counts = {
-  successBeforePassing: "SuccessBeforePassing",
-  failuresBeforeWarning: "FailuresBeforeWarning",
-  failuresBeforeCritical: "FailuresBeforeCritical",
-  outputMaxSize: "OutputMaxSize",
-} as const;
-const durations = {
-  ttl: "TTL",
-  interval: "Interval",
-  timeout: "Timeout",
-  deregisterCriticalServiceAfter: "DeregisterCriticalServiceAfter",
-} as const;
+/** Consul's `ChkType`. The file has the other fields beside it. */
+const checkType = variant(checkDefinitionTable, { ID: null, ServiceID: null, Token: null, Status: null });
+const readCheckType = wireReader(checkType);
 /** Rounding must not carry the longest duration beyond Go's 64 bits. */
 const nanosecondsMax = 9.223372036e18;
 
 /** `record` is the check as the agent shows it. */
 export function checkFile(definition: CheckDefinition, record: CheckRecord): JsonObject {
-  const written = (names: object, convert = (value: Json): Json => value) =>
-    Object.entries(names).map(([ours, theirs]) => [theirs, convert(definition[ours as keyof CheckDefinition])]);
-  const runs = Object.fromEntries([
-    ...written({ ...texts, ...flags, ...counts, name: "Name", notes: "Notes", args: "ScriptArgs", header: "Header" }),
-    ...written(durations, (millis) => Math.min(Math.round(Number(millis) * 1e6), nanosecondsMax)),
-  ]);
+  const runs = mapFields(checkType, ({ kind, key }) => {
+    const value = definition[key as keyof CheckDefinition] ?? null;
+    return kind === "millis" ? Math.min(Math.round(Number(value) * 1e6), nanosecondsMax) : value;
+  });
   const isMaintenance = record.type === "maintenance";
   return {
     Check: asJson(encodeCheck(record)),
@@ -118,17 +87,13 @@ export function readCheckFile({ Check: given, ...others }: JsonObject): FileCont
   const { checkId: id, name, notes, serviceId } = decodeCheck(localFields(given));
   if (id === "") throw new Malformed("the check has no ID");
   const file = asFields(others);
-  const runs = file.fields("ChkType");
-  const read = (names: object, readField: (name: string) => Json) =>
-    Object.fromEntries(Object.entries(names).map(([ours, theirs]) => [ours, readField(theirs)]));
-  const header = runs.fields("Header");
   const item = checkDefinition({
-    ...{ id, name, notes, serviceId, token: file.text("Token"), args: runs.texts("ScriptArgs") },
-    header: Object.fromEntries([...header.names()].map((field) => [field, header.texts(field)])),
-    ...read(texts, (field) => runs.text(field)),
-    ...read(flags, (field) => runs.flag(field)),
-    ...read(counts, (field) => runs.signed(field)),
-    ...read(durations, (field) => millisField(runs, field)),
+    ...readCheckType(file.fields("ChkType")),
+    id,
+    name,
+    notes,
+    serviceId,
+    token: file.text("Token"),
   });
   return { id, item };
 }

@@ -14,7 +14,7 @@
  * answer is a success while a restart could undo what that answer implies.
  */
 import type { CheckRecord } from "../../catalog/model/records.ts";
-import type { CheckDefinition, ServiceDefinition } from "../../definitions/definitions.ts";
+import type { CheckDefinition, ServiceDefinition } from "../../config/definitions/definitions.ts";
 import type { Clock, Logger, Timer } from "../../ports/mod.ts";
 import { mapConcurrently } from "../../time/map-concurrently.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";

@@ -9,7 +9,7 @@
  */
 import type { CheckRecord } from "../../catalog/model/records.ts";
 import { Malformed } from "../../codec/msgpack.ts";
-import type { CheckDefinition, ServiceDefinition } from "../../definitions/definitions.ts";
+import type { CheckDefinition, ServiceDefinition } from "../../config/definitions/definitions.ts";
 import type { Clock, Crypto, FileStore, Logger } from "../../ports/mod.ts";
 import { Turns } from "../../time/turns.ts";
 import { type Bytes, strictText, toHex, utf8 } from "../../types/bytes.ts";

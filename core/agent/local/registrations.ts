@@ -13,10 +13,10 @@ import { nodeMaintenanceId, serviceMaintenanceId } from "../../catalog/model/che
 import type { CheckFields, CheckRecord, ServiceFields } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { requireWritable } from "../../config/snapshot-copy.ts";
-import { checkDefinition } from "../../definitions/defaults.ts";
-import type { CheckDefinition, ServiceDefinition } from "../../definitions/definitions.ts";
-import { sidecarName, sidecarOf } from "../../definitions/sidecar.ts";
-import { checkTypeProblem, validateCheckDefinition, validateServiceDefinition } from "../../definitions/validate.ts";
+import { checkDefinition } from "../../config/definitions/defaults.ts";
+import type { CheckDefinition, ServiceDefinition } from "../../config/definitions/definitions.ts";
+import { sidecarName, sidecarOf } from "../../config/definitions/sidecar.ts";
+import { checkTypeProblem, validateCheckDefinition, validateServiceDefinition } from "../../config/definitions/validate.ts";
 import type { Hooks } from "../../plugin/hooks.ts";
 import type { Clock, Random, Timer } from "../../ports/mod.ts";
 import { randomBetween } from "../../ports/random.ts";

@@ -1,6 +1,6 @@
 /** A check's definition as anybody may see it. */
 import type { CheckRuns } from "../../api/local.ts";
-import type { CheckDefinition } from "../../definitions/definitions.ts";
+import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import { unreachable } from "../../types/errors.ts";
 import { type CheckPlan, planCheck } from "../checks/plan.ts";
 

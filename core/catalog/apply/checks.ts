@@ -21,7 +21,7 @@ export function putCheck(tables: Tables, index: LogIndex, node: string, fields: 
   if (fields.checkId === "") throw new CommandRejected("failed inserting check: object missing primary index");
   const before = tables.checks.get(caseInsensitiveKey(node, fields.checkId));
   const status = fields.status === "" ? "critical" : fields.status;
-  const check: CheckRecord = {
+  const check: Required<CheckRecord> = {
     node,
     checkId: fields.checkId,
     name: fields.name,

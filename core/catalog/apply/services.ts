@@ -11,6 +11,10 @@ import type { Tables } from "../tables/tables.ts";
 import { metaFault } from "../model/validate-service.ts";
 import { topics } from "../tables/watch.ts";
 import { sameName } from "../../types/names.ts";
+import { keysOf } from "../../schema/table.ts";
+import { serviceFieldsTable } from "../model/record-tables.ts";
+
+const optionalKeys = keysOf(serviceFieldsTable, (shape) => shape.isSparse || shape.isOptional);
 
 /** Registers or updates a service. The same registration again changes nothing. */
 export function putService(tables: Tables, index: LogIndex, node: string, fields: ServiceFields): void {
@@ -38,12 +42,11 @@ export function putService(tables: Tables, index: LogIndex, node: string, fields
     enableTagOverride: fields.enableTagOverride,
     proxy: fields.proxy,
     connectNative: fields.connectNative,
-    // Few services have these, and an absent field takes no memory.
-    ...(fields.socketPath && { socketPath: fields.socketPath }),
-    ...(fields.locality && { locality: fields.locality }),
     createIndex: before?.createIndex ?? index,
     modifyIndex: index,
   };
+  // Few services have these, and an absent field takes no memory.
+  for (const key of optionalKeys) if (fields[key]) (service as Record<typeof key, unknown>)[key] = fields[key];
   shareServiceFields(service, host);
   tables.services.put(service);
   tables.note({ kind: "service", before, after: service });

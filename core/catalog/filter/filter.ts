@@ -1,5 +1,5 @@
 /**
- * Filter expressions in Consul's language. They are checked against a table of selectors, and
+ * Filter expressions in Consul's language. They are checked against the shape of the rows, and
  * compiled to a predicate.
  *
  *   compileFilter('Node.Meta.rack == r1 and Checks.Status != passing', checkedInstanceFields)
@@ -12,9 +12,10 @@ import { goQuote } from "../../go/text.ts";
 import { compileRegex } from "../../go/regexp.ts";
 import type { Budget } from "../../types/budget.ts";
 import { type AgentError, rejected, unreachable } from "../../types/errors.ts";
-import type { Field, FieldTable } from "./filter-fields.ts";
 import { type Expression, type Operator, parseFilter } from "./filter-parser.ts";
 import { parseBool, parseInt64 } from "../../go/numbers.ts";
+import { type Shape, type StructShape, zeroOf } from "../../schema/schema.ts";
+import { getter, type RecordShape } from "../../schema/table.ts";
 
 export type Predicate<Row> = (row: Row) => boolean;
 type Match = Extract<Expression, { readonly kind: "match" }>;
@@ -45,7 +46,7 @@ const searchedPerStep = 8;
  * Undefined for "", which filters nothing. Throws `rejected` with Consul's text. Compiling and the
  * predicate spend the steps of `budget`, and throw its error.
  */
-export function compileFilter<Row>(expression: string, fields: FieldTable<Row>, budget: Budget): Predicate<Row> | undefined {
+export function compileFilter<Row>(expression: string, fields: RecordShape<Row>, budget: Budget): Predicate<Row> | undefined {
   if (expression === "") return undefined;
   const parsed = parseFilter(expression);
   if ("fault" in parsed) throw rejected(serverPrefix + parsed.fault);
@@ -56,7 +57,7 @@ export function compileFilter<Row>(expression: string, fields: FieldTable<Row>, 
   };
 }
 
-function compile<Row>(expression: Expression, fields: FieldTable<Row>, budget: Budget): Predicate<Row> {
+function compile<Row>(expression: Expression, fields: RecordShape<Row>, budget: Budget): Predicate<Row> {
   switch (expression.kind) {
     case "and": {
       const parts = expression.parts.map((part) => compile(part, fields, budget));
@@ -71,15 +72,15 @@ function compile<Row>(expression: Expression, fields: FieldTable<Row>, budget: B
       return (row) => !inner(row);
     }
     case "match":
-      return compileMatch(expression, fields as FieldTable<never>, budget) as Predicate<Row>;
+      return compileMatch(expression, fields, budget) as Predicate<Row>;
     default:
       return unreachable(expression);
   }
 }
 
-function compileMatch(match: Match, fields: FieldTable<never>, budget: Budget): Test {
+function compileMatch(match: Match, fields: StructShape, budget: Budget): Test {
   const path = resolve(match, fields);
-  const target = path[path.length - 1] as Field<never>;
+  const target = path[path.length - 1] as Shape;
   const selector = goQuote(match.selector.join("."));
   if (!operatorsOf(target).includes(match.operator)) {
     throw rejected(`${serverPrefix}Invalid match operator ${goQuote(match.operator)} for selector ${selector}`);
@@ -92,37 +93,47 @@ function compileMatch(match: Match, fields: FieldTable<never>, budget: Budget): 
   return follow(path, match, test);
 }
 
-/** The fields along the selector's path. */
-function resolve(match: Match, fields: FieldTable<never>): readonly Field<never>[] {
-  const path: Field<never>[] = [];
-  let known: FieldTable<never> | undefined = fields;
-  let element: Field<never> | undefined;
-  match.selector.forEach((name, at) => {
-    const field: Field<never> | undefined = known !== undefined && Object.hasOwn(known, name) ? known[name] : element;
-    if (field === undefined)
+/** The shapes along the selector's path. */
+function resolve(match: Match, fields: StructShape): readonly Shape[] {
+  let above: Shape = fields;
+  return match.selector.map((name, at) => {
+    const shape = partOf(above, name);
+    if (shape === undefined || shape.isUnfiltered)
       throw rejected(`${serverPrefix}Selector ${goQuote(match.selector.slice(0, at + 1).join("."))} is not valid`);
-    path.push(field);
-    known = field.kind === "record" || field.kind === "records" ? field.fields : undefined;
-    element = field.kind === "map" ? field.element : undefined;
+    above = shape;
+    return shape;
   });
-  return path;
+}
+
+function partOf(shape: Shape, name: string): Shape | undefined {
+  if (shape.kind === "map") return shape.of;
+  const struct = shape.kind === "list" ? shape.of : shape;
+  return struct.kind === "struct" && Object.hasOwn(struct.fields, name) ? struct.fields[name] : undefined;
 }
 
 /** Makes a test of a row: it follows the path to the value, and tests the value. */
-function follow(path: readonly Field<never>[], match: Match, test: Test): Test {
-  let inner = test;
-  for (let at = path.length - 1; at >= 0; at--) {
-    const field = path[at] as Field<never>;
-    const above = at === 0 ? undefined : path[at - 1];
-    const next = inner;
-    const read = (parent: never): boolean => {
-      const value = field.get(parent) as never;
-      if (field.kind === "records" && at < path.length - 1) return (value as readonly never[]).some((item) => next(item));
-      return next(value);
-    };
-    inner = above?.kind === "map" ? throughKey(match.selector[at] as string, read, missing(match.operator, above)) : read;
-  }
-  return inner;
+function follow(path: readonly Shape[], match: Match, test: Test): Test {
+  return path.reduceRight((next: Test, shape, at): Test => {
+    const [name, above, convert] = [match.selector[at] as string, path[at - 1], comparable(shape)];
+    const passesList = shape.kind === "list" && at < path.length - 1;
+    const read = (value: unknown) => (passesList ? (convert(value) as never[]).some(next) : next(convert(value) as never));
+    if (above?.kind === "map") return throughKey(name, read, missing(match.operator, above));
+    const get = getter(shape, name);
+    return (parent) => read(get(parent ?? {}));
+  }, test);
+}
+
+const isInteger = ({ kind }: Shape): boolean => kind === "int" || kind === "uint" || kind === "uint32";
+const asText = (value: unknown): string => (typeof value === "object" ? "" : String(value));
+
+/** Returns a function that gives a value the type that its operators expect. Absent means zero. */
+function comparable(shape: Shape): (value: unknown) => unknown {
+  if (shape.kind === "struct" || shape.kind === "map") return (value) => value ?? undefined;
+  if (shape.kind === "bool") return (value) => value === true;
+  if (isInteger(shape)) return (value) => value ?? 0;
+  if (shape.kind !== "list") return (value) => asText(value ?? zeroOf(shape));
+  const keepsItems = shape.of.kind === "struct" || shape.of.kind === "string";
+  return (value) => (!Array.isArray(value) ? [] : keepsItems ? value : value.map(asText));
 }
 
 function throughKey(key: string, read: Test, otherwise: boolean): Test {
@@ -131,28 +142,17 @@ function throughKey(key: string, read: Test, otherwise: boolean): Test {
 }
 
 /** The result of a match for a key that is missing from the map. */
-function missing(operator: Operator, map: Extract<Field<never>, { kind: "map" }>): boolean {
+function missing(operator: Operator, map: Shape): boolean {
   if (operator === "Matches") return map.matchesNeedsKey !== true;
   return operator !== "Equal" && operator !== "Is Not Empty" && operator !== "In";
 }
 
-function operatorsOf(field: Field<never>): readonly Operator[] {
-  switch (field.kind) {
-    case "text":
-      return ["Equal", "Not Equal", "In", "Not In", "Matches", "Not Matches"];
-    case "integer":
-    case "flag":
-      return ["Equal", "Not Equal"];
-    case "texts":
-    case "map":
-      return ["In", "Not In", "Is Empty", "Is Not Empty"];
-    case "records":
-      return ["Is Empty", "Is Not Empty"];
-    case "record":
-      return [];
-    default:
-      return unreachable(field);
-  }
+function operatorsOf(shape: Shape): readonly Operator[] {
+  if (shape.kind === "struct") return [];
+  if (shape.kind === "list" && shape.of.kind === "struct") return ["Is Empty", "Is Not Empty"];
+  if (shape.kind === "list" || shape.kind === "map") return ["In", "Not In", "Is Empty", "Is Not Empty"];
+  if (shape.kind === "bool" || isInteger(shape)) return ["Equal", "Not Equal"];
+  return ["Equal", "Not Equal", "In", "Not In", "Matches", "Not Matches"];
 }
 
 /** The budget, and the errors for a value that does not fit its selector. */
@@ -162,7 +162,7 @@ interface TestOptions {
   readonly pattern: (value: string, why: string) => AgentError;
 }
 
-function compileTest(match: Match, field: Field<never>, options: TestOptions): Test {
+function compileTest(match: Match, field: Shape, options: TestOptions): Test {
   const wanted = match.value ?? "";
   const positive = positiveTest(match.operator, wanted, field, options);
   const { budget } = options;
@@ -173,12 +173,11 @@ function compileTest(match: Match, field: Field<never>, options: TestOptions): T
   };
 }
 
-function positiveTest(operator: Operator, wanted: string, field: Field<never>, options: TestOptions): Test {
+function positiveTest(operator: Operator, wanted: string, field: Shape, options: TestOptions): Test {
   switch (operator) {
     case "Equal":
     case "Not Equal": {
-      const expected =
-        field.kind === "integer" ? toInteger(wanted, options) : field.kind === "flag" ? toFlag(wanted, options) : wanted;
+      const expected = isInteger(field) ? toInteger(wanted, options) : field.kind === "bool" ? toFlag(wanted, options) : wanted;
       return (value: unknown) => value === expected;
     }
     case "In":

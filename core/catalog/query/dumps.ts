@@ -10,13 +10,14 @@
 import { type Budget, filterBudget } from "../../types/budget.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { compileFilter } from "../filter/filter.ts";
-import { checkedInstanceFields, type FieldTable, nodeInfoFields } from "../filter/filter-fields.ts";
+import { checkedInstanceFields, nodeInfoFields } from "../filter/filter-fields.ts";
 import { type Answers, atLeastOne, type Evaluation, type QueryOf, type Topic } from "../model/queries.ts";
 import type { CheckedInstance, CheckRecord, NodeInfo, NodeRecord } from "../model/records.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
+import type { RecordShape } from "../../schema/table.ts";
 
 type DumpQuery = QueryOf<"nodeDump"> | QueryOf<"serviceDump">;
 
@@ -117,7 +118,7 @@ function* instancesOf(nodes: Iterable<WholeNode>, kind: string | undefined): Gen
 function filtered<Row>(
   rows: Iterable<Row>,
   filter = "",
-  fields: FieldTable<Row>,
+  fields: RecordShape<Row>,
   budget: Budget,
   narrow?: (row: Row) => Row | undefined,
 ): Iterable<Row | undefined> {

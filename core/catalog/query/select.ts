@@ -5,15 +5,15 @@ import { distance } from "../apply/coordinates.ts";
 import { filterBudget } from "../../types/budget.ts";
 import { filtered, sorted, type Steps } from "../../types/steps.ts";
 import { compileFilter } from "../filter/filter.ts";
-import type { FieldTable } from "../filter/filter-fields.ts";
 import type { Selection } from "../model/queries.ts";
 import type { NodeRecord } from "../model/records.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
+import type { RecordShape } from "../../schema/table.ts";
 
 export interface Selectable<Row> {
-  readonly fields: FieldTable<Row>;
+  readonly fields: RecordShape<Row>;
   readonly nodeOf: (row: Row) => string;
   readonly isShown: (row: Row, resultFilter: ResultFilter) => boolean;
 }

@@ -25,153 +25,91 @@ import type { IntentionRecord, PreparedQuery } from "../model/connect-records.ts
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { idKey } from "../model/uuid.ts";
+import {
+  anything,
+  choice,
+  flag,
+  list,
+  map,
+  pointer,
+  type Shape,
+  struct,
+  type StructShape,
+  text,
+  time,
+  uint,
+} from "../../schema/schema.ts";
+import { invalidProperty, isRecord, isValid } from "../../schema/validate.ts";
+import { checkTable, nodeTable, serviceTable, sessionTable } from "../model/record-tables.ts";
 
-type Test = (value: unknown) => boolean;
-type Shape = Readonly<Record<string, Test>>;
+type Fields = StructShape["fields"];
 
-const text: Test = (value) => typeof value === "string";
-const number: Test = (value) => typeof value === "number";
-const flag: Test = (value) => typeof value === "boolean";
-const whole: Test = (value) => Number.isSafeInteger(value) && (value as number) >= 0;
-const bytes: Test = (value) => value instanceof Uint8Array;
-/** The last millisecond of the year 9999, where RFC 3339 ends. */
-const timeMax = 253_402_300_799_999;
-const time: Test = (value) => typeof value === "number" && value >= 0 && value <= timeMax;
-const object: Test = (value) =>
-  typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof Uint8Array);
-const optional =
-  (test: Test): Test =>
-  (value) =>
-    value === undefined || test(value);
-const listOf =
-  (test: Test): Test =>
-  (value) =>
-    Array.isArray(value) && value.every(test);
-const mapOf =
-  (test: Test): Test =>
-  (value) =>
-    object(value) && Object.values(value as object).every(test);
-const shaped =
-  (shape: Shape): Test =>
-  (value) =>
-    object(value) && Object.entries(shape).every(([name, test]) => test((value as Readonly<Record<string, unknown>>)[name]));
-const oneOf =
-  (...allowed: readonly string[]): Test =>
-  (value) =>
-    allowed.includes(value as string);
+const tested = (test: (value: unknown) => boolean): Shape => ({ ...anything, test });
+const number = tested((value) => typeof value === "number");
+const bytes = tested((value) => value instanceof Uint8Array);
+const uint64 = tested(isUint64);
+const object = tested(isRecord);
+const texts = list(text);
+const textMap = pointer(map(text));
 
-const texts = listOf(text);
-const textMap = optional(mapOf(text));
-const locality = optional(shaped({ region: text, zone: text }));
-
-const service: Shape = {
-  node: text,
-  kind: text,
-  id: text,
-  service: text,
-  tags: texts,
-  address: text,
-  taggedAddresses: optional(mapOf(shaped({ address: text, port: number }))),
-  meta: textMap,
-  port: number,
-  ports: optional(listOf(shaped({ name: text, port: number, isDefault: flag }))),
-  socketPath: optional(text),
-  locality,
-  weights: shaped({ passing: number, warning: number }),
-  enableTagOverride: flag,
-  proxy: optional(object),
-  connectNative: flag,
-};
-
-const check: Shape = {
-  node: text,
-  checkId: text,
-  name: text,
-  status: text,
-  notes: text,
-  output: text,
-  serviceId: text,
-  type: text,
-  interval: optional(text),
-  timeout: optional(text),
-  exposedPort: optional(number),
-  definition: object,
-  serviceName: text,
-  serviceTags: texts,
-  since: optional(time),
-};
-
-const session: Shape = {
-  id: text,
-  name: text,
-  node: text,
-  lockDelay: number,
-  behavior: oneOf("release", "delete"),
-  ttl: text,
-  nodeChecks: texts,
-  serviceChecks: optional(listOf(shaped({ id: text, namespace: text }))),
-  checks: optional(texts),
-  isEnding: optional(flag),
-};
-
-const coordinate: Shape = {
+const coordinate: Fields = {
   node: text,
   segment: text,
-  coordinate: shaped({ vec: listOf(number), error: number, adjustment: number, height: number }),
+  coordinate: struct({ vec: list(number), error: number, adjustment: number, height: number }),
 };
 
-const autopilot: Shape = {
+const autopilot: Fields = {
   cleanupDeadServers: flag,
   lastContactThreshold: number,
-  maxTrailingLogs: isUint64,
-  minQuorum: isUint64,
+  maxTrailingLogs: uint64,
+  minQuorum: uint64,
   serverStabilizationTime: number,
   redundancyZoneTag: text,
   disableUpgradeMigration: flag,
   upgradeVersionTag: text,
 };
 
-const indexed: Shape = { createIndex: whole, modifyIndex: whole };
+const indexed: Fields = { createIndex: uint, modifyIndex: uint };
 
-const described: Shape = { id: text, description: text, ...indexed };
-const links = listOf(shaped({ id: text, name: text }));
-const ruleSources: Shape = {
+const described: Fields = { id: text, description: text, ...indexed };
+const links = list(struct({ id: text, name: text }));
+const ruleSources: Fields = {
   policies: links,
-  serviceIdentities: listOf(shaped({ service: text, datacenters: texts })),
-  nodeIdentities: listOf(shaped({ node: text, datacenter: text })),
-  templatedPolicies: listOf(shaped({ template: text, name: text, datacenters: texts })),
+  serviceIdentities: list(struct({ service: text, datacenters: texts })),
+  nodeIdentities: list(struct({ node: text, datacenter: text })),
+  templatedPolicies: list(struct({ template: text, name: text, datacenters: texts })),
 };
 
-const preparedQuery: Shape = {
+const preparedQuery: Fields = {
   id: text,
   name: text,
   session: text,
   token: text,
-  template: shaped({ type: text, regexp: text, removesEmptyTags: flag }),
-  service: (value) => deepEqual(serviceQueryFrom(value), value),
+  template: struct({ type: text, regexp: text, removesEmptyTags: flag }),
+  service: tested((value) => deepEqual(serviceQueryFrom(value), value)),
   dnsTtl: text,
 };
 
-const intentionEnd = shaped({ namespace: text, name: text, remote: (value) => value === undefined || mapOf(text)(value) });
+const intentionEnd = struct({ namespace: text, name: text, remote: textMap });
 const requestRules = (rules: object) => isStored(rules, (json) => decodeStruct(requestRulesShape, json, "agent"));
-const intention: Shape = {
+const intention: Fields = {
   source: intentionEnd,
   destination: intentionEnd,
-  action: oneOf("allow", "deny"),
-  permissions: (Permissions) => deepEqual(Permissions, []) || requestRules({ Permissions }),
-  jwt: (JWT) => JWT === undefined || requestRules({ JWT }),
-  position: (value) => value === undefined || whole(value),
+  action: choice("allow deny"),
+  permissions: tested((Permissions) => deepEqual(Permissions, []) || requestRules({ Permissions })),
+  jwt: tested((JWT) => JWT === undefined || requestRules({ JWT })),
+  position: pointer(uint),
   defaultAddress: text,
-  defaultPort: Number.isSafeInteger,
+  defaultPort: tested(Number.isSafeInteger),
   hash: text,
-  meta: mapOf(text),
+  meta: map(text),
   created: time,
   updated: time,
 };
 
 /** A certificate may begin before 1970. */
-const date: Test = (value) => typeof value === "number" && time(Math.abs(value));
-const caRoot = shaped({
+const date = tested((value) => typeof value === "number" && isValid(time, Math.abs(value)));
+const caRoot = struct({
   id: text,
   keyId: text,
   clusterId: text,
@@ -179,41 +117,32 @@ const caRoot = shaped({
   ...indexed,
   name: text,
   intermediates: texts,
-  serial: (value) => typeof value === "string" && /^(0|[1-9]\d{0,19})$/.test(value) && isUint64(BigInt(value)),
+  serial: tested((value) => typeof value === "string" && /^(0|[1-9]\d{0,19})$/.test(value) && isUint64(BigInt(value))),
   notBefore: date,
   notAfter: date,
-  keyKind: shaped({ type: text, bits: whole }),
+  keyKind: struct({ type: text, bits: uint }),
 });
-const ca: Shape = {
+const ca: Fields = {
   ...indexed,
   key: text,
   root: caRoot,
   intermediate: text,
-  retired: listOf(shaped({ root: caRoot, trustedUntil: date })),
-  configuration: shaped({ provider: text, config: object, state: textMap, isForced: flag, ...indexed }),
+  retired: list(struct({ root: caRoot, trustedUntil: date })),
+  configuration: struct({ provider: text, config: object, state: textMap, isForced: flag, ...indexed }),
 };
 
 /** For each table whose rows are objects, the type of each field. */
-const objects: Readonly<Record<string, Shape>> = {
-  nodes: {
-    id: text,
-    node: text,
-    address: text,
-    datacenter: text,
-    taggedAddresses: textMap,
-    meta: textMap,
-    locality,
-    ...indexed,
-  },
-  services: { ...service, ...indexed },
-  checks: { ...check, ...indexed },
-  sessions: { ...session, ...indexed },
+const objects: Readonly<Record<string, Fields | undefined>> = {
+  nodes: nodeTable.properties,
+  services: serviceTable.properties,
+  checks: checkTable.properties,
+  sessions: sessionTable.properties,
   coordinates: coordinate,
   historyRules: { prefix: text, isEnabled: flag },
   autopilot: { ...autopilot, ...indexed },
   ca,
   preparedQueries: { ...preparedQuery, ...indexed },
-  configEntries: { entry: isStoredEntry, ...indexed },
+  configEntries: { entry: tested(isStoredEntry), ...indexed },
   intentions: { ...described, ...intention },
   policies: { ...described, hash: text, name: text, rules: text, datacenters: texts },
   roles: { ...described, ...ruleSources, hash: text, name: text },
@@ -229,28 +158,28 @@ const objects: Readonly<Record<string, Shape>> = {
     isLocal: flag,
     authMethod: text,
     created: time,
-    expires: optional(time),
-    legacy: optional(shaped({ type: text, rules: text })),
+    expires: pointer(time),
+    legacy: pointer(struct({ type: text, rules: text })),
   },
 };
 
-const author: Test = (value) => value === true || text(value);
-const key: Shape = {
+const author = tested((value) => value === true || typeof value === "string");
+const key: Fields = {
   key: text,
   value: bytes,
-  flags: isUint64,
-  lockIndex: whole,
-  session: optional(text),
+  flags: uint64,
+  lockIndex: uint,
+  session: pointer(text),
   ...indexed,
-  time: optional(time),
-  author: optional(author),
+  time: pointer(time),
+  author: pointer(author),
 };
 
 /** For each table whose rows are lists, the type of each item, in their order. */
-const lists: Readonly<Record<string, readonly (readonly [name: string, test: Test])[]>> = {
-  indexes: Object.entries({ topic: text, index: whole }),
-  lockDelays: Object.entries({ key: text, index: whole, duration: number }),
-  tombstones: Object.entries({ key: text, index: whole }),
+const lists: Readonly<Record<string, readonly (readonly [name: string, shape: Shape])[]>> = {
+  indexes: Object.entries({ topic: text, index: uint }),
+  lockDelays: Object.entries({ key: text, index: uint, duration: number }),
+  tombstones: Object.entries({ key: text, index: uint }),
   kv: Object.entries(key),
   history: Object.entries(key),
 };
@@ -328,18 +257,17 @@ function refused(reason: string | undefined): string | undefined {
 function shapeFault(table: string, row: unknown, lastIndex: LogIndex): string | undefined {
   const shape = objects[table];
   if (shape !== undefined) {
-    if (!object(row)) return "is no record";
-    const record = row as Readonly<Record<string, unknown>>;
-    const broken = Object.keys(shape).find((name) => !(shape[name] as Test)(record[name]));
+    if (!isRecord(row)) return "is no record";
+    const broken = invalidProperty(struct(shape), row);
     if (broken !== undefined) return `has a wrong field ${broken}`;
-    return "modifyIndex" in shape && !inOrder(record["createIndex"], record["modifyIndex"], lastIndex)
+    return "modifyIndex" in shape && !inOrder(row["createIndex"], row["modifyIndex"], lastIndex)
       ? "has an index out of order"
       : undefined;
   }
   const items = lists[table];
   if (items === undefined) return undefined;
   if (!Array.isArray(row) || row.length > items.length) return "is malformed";
-  const broken = items.find(([, test], at) => !test(row[at]));
+  const broken = items.find(([, item], at) => !isValid(item, row[at]));
   if (broken !== undefined) return `has a wrong field ${broken[0]}`;
   const late = (indexItems[table] ?? []).some((at) => (row[at] as number) > lastIndex);
   return late || (table === "kv" && row[5] > row[6]) ? "has an index out of order" : undefined;

@@ -4,7 +4,8 @@
  * `ignored` are keys that have no effect, most of them of later releases: a value gets a
  * warning.
  */
-import { type FieldShape, proxyShape, snakeCase } from "../../connect/proxy-shape.ts";
+import { type Shape, type StructShape, snakeCase } from "../../schema/schema.ts";
+import { checkDefinitionTable, serviceDefinitionTable } from "../definitions/tables.ts";
 
 export type DefinitionKeyType =
   | "string"
@@ -29,80 +30,57 @@ export interface DefinitionKeyRow {
   readonly ignored?: true;
 }
 
-export const checkKeys: readonly DefinitionKeyRow[] = [
-  { key: "id", type: "string" },
-  { key: "name", type: "string" },
-  { key: "notes", type: "string" },
-  { key: "service_id", type: "string", aliases: ["serviceid"] },
-  { key: "token", type: "string" },
-  { key: "status", type: "string" },
-  { key: "args", type: "strings", aliases: ["scriptargs"] },
-  { key: "http", type: "string" },
-  { key: "header", type: "listMap" },
-  { key: "method", type: "string" },
-  { key: "body", type: "string" },
-  { key: "output_max_size", type: "int" },
-  { key: "tcp", type: "string" },
-  { key: "interval", type: "duration" },
-  { key: "docker_container_id", type: "string", aliases: ["dockercontainerid"] },
-  { key: "shell", type: "string" },
-  { key: "grpc", type: "string" },
-  { key: "grpc_use_tls", type: "bool" },
-  { key: "tls_skip_verify", type: "bool", aliases: ["tlsskipverify"] },
-  { key: "alias_node", type: "string" },
-  { key: "alias_service", type: "string" },
-  { key: "timeout", type: "duration" },
-  { key: "ttl", type: "duration" },
-  { key: "success_before_passing", type: "int" },
-  { key: "failures_before_critical", type: "int" },
-  { key: "deregister_critical_service_after", type: "duration", aliases: ["deregistercriticalserviceafter"] },
-  { key: "udp", type: "string" },
-  { key: "h2ping", type: "string" },
-  { key: "os_service", type: "string" },
-  { key: "disable_redirects", type: "bool" },
-  { key: "failures_before_warning", type: "int" },
-  { key: "h2ping_use_tls", type: "bool" },
+const tenancyKeys: readonly DefinitionKeyRow[] = [
   { key: "namespace", type: "string", ignored: true },
   { key: "partition", type: "string", ignored: true },
-  { key: "tcp_use_tls", type: "bool" },
-  { key: "tls_server_name", type: "string" },
+];
+const keysWithAlias = [
+  "service_id",
+  "script_args",
+  "docker_container_id",
+  "tls_skip_verify",
+  "deregister_critical_service_after",
+];
+/** Only agents set the first two. The third has its own row. */
+const skippedFields = ["ParsedFromCheck", "CentrallyConfigured", "SidecarService"];
+
+export const checkKeys: readonly DefinitionKeyRow[] = [
+  ...structKeys("", checkDefinitionTable).map(({ key, type }) => ({
+    key: key === "script_args" ? "args" : key,
+    type,
+    ...(keysWithAlias.includes(key) && { aliases: [key.replaceAll("_", "")] }),
+  })),
+  ...tenancyKeys,
 ];
 
 export const serviceKeys: readonly DefinitionKeyRow[] = [
-  { key: "kind", type: "string" },
-  { key: "id", type: "string" },
-  { key: "name", type: "string" },
-  { key: "tags", type: "strings" },
-  { key: "address", type: "string" },
-  { key: "tagged_addresses.*.address", type: "string" },
-  { key: "tagged_addresses.*.port", type: "int" },
-  { key: "meta", type: "map" },
-  { key: "port", type: "int" },
+  ...structKeys("", serviceDefinitionTable),
   { key: "check", type: "check" },
   { key: "checks", type: "checks" },
-  { key: "token", type: "string" },
-  { key: "weights.passing", type: "int" },
-  { key: "weights.warning", type: "int" },
-  { key: "enable_tag_override", type: "bool" },
-  ...keysOf("proxy", proxyShape),
-  { key: "proxy.expose.port", type: "int", ignored: true },
-  { key: "connect.native", type: "bool" },
   { key: "connect.sidecar_service", type: "service" },
-  { key: "locality.region", type: "string" },
-  { key: "locality.zone", type: "string" },
-  { key: "namespace", type: "string", ignored: true },
-  { key: "partition", type: "string", ignored: true },
-  { key: "ports[].name", type: "string" },
-  { key: "ports[].port", type: "int" },
-  { key: "ports[].default", type: "bool" },
-  { key: "socket_path", type: "string" },
+  { key: "proxy.expose.port", type: "int", ignored: true },
+  ...tenancyKeys,
 ];
 
-function keysOf(key: string, shape: FieldShape): DefinitionKeyRow[] {
-  if (typeof shape === "string")
-    return [{ key, type: ({ text: "string", integer: "int", flag: "bool", free: "object" } as const)[shape] }];
-  if (Array.isArray(shape)) return keysOf(`${key}[]`, shape[0]);
-  // Only agents set these two.
-  const settable = Object.entries(shape).filter(([name]) => name !== "ParsedFromCheck" && name !== "CentrallyConfigured");
-  return settable.flatMap(([name, inner]) => keysOf(`${key}.${snakeCase(name)}`, inner));
+function structKeys(prefix: string, { fields }: StructShape): DefinitionKeyRow[] {
+  return Object.entries(fields).flatMap(([name, shape]) =>
+    skippedFields.includes(name) ? [] : fieldKeys(prefix + snakeCase(name), shape),
+  );
+}
+
+function fieldKeys(key: string, shape: Shape): DefinitionKeyRow[] {
+  switch (shape.kind) {
+    case "struct":
+      return structKeys(`${key}.`, shape);
+    case "list":
+      return shape.of.kind === "struct" ? fieldKeys(`${key}[]`, shape.of) : [{ key, type: "strings" }];
+    case "map":
+      if (shape.of.kind === "struct") return fieldKeys(`${key}.*`, shape.of);
+      return [{ key, type: shape.of.kind === "string" ? "map" : shape.of.kind === "list" ? "listMap" : "object" }];
+    case "string":
+    case "bool":
+      return [{ key, type: shape.kind }];
+    default:
+      return [{ key, type: shape.kind === "millis" || shape.kind === "duration" ? "duration" : "int" }];
+  }
 }

@@ -9,7 +9,7 @@ import { hashOf } from "../../connect/config-entries.ts";
 import { decodeEntry, decodeStruct } from "../../connect/entry-decode.ts";
 import { millisOf } from "../../connect/entry-json.ts";
 import { entryShapes } from "../../connect/entry-schema.ts";
-import { type Shape, type StructShape, zeroOf } from "../../connect/entry-shapes.ts";
+import { type Shape, type StructShape, zeroOf } from "../../schema/schema.ts";
 import { packed, Unpacker } from "../../rpc/packed.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Json, JsonObject } from "../../types/json.ts";

@@ -1,5 +1,5 @@
 /** Checks the claims of a JWT whose signature is good, and turns them into facts. */
-import type { FieldTable } from "../../../core/agent/internal.ts";
+import { list, map, type RecordShape, struct, text } from "../../../core/agent/internal.ts";
 import { type EpochMillis, isObject, type Json, type JsonObject, type Millis, type StringMap } from "../../../core/plugin/mod.ts";
 import { type Facts, refuse } from "./validator.ts";
 
@@ -44,16 +44,11 @@ function timeOf(claims: JsonObject, claim: string): EpochMillis {
 }
 
 /** Both groups are maps, as in Consul, so a selector can ask whether a claim is there. */
-export const claimFields: FieldTable<Facts> = {
-  value: {
-    kind: "map",
-    get: (facts) => facts["value"],
-    element: { kind: "text", get: (fact: string) => fact },
-    // Otherwise a rule for the addresses of a domain would select every bearer without one.
-    matchesNeedsKey: true,
-  },
-  list: { kind: "map", get: (facts) => facts["list"], element: { kind: "texts", get: (fact: readonly string[]) => fact } },
-};
+export const claimFields: RecordShape<Facts> = struct({
+  // Without the option, a rule for the addresses of a domain would select every bearer without one.
+  value: { ...map(text), matchesNeedsKey: true },
+  list: map(list(text)),
+});
 
 /**
  * Both mappings lead from a claim to the name of a fact. As in Consul, a claim that is missing or

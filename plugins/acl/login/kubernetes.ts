@@ -1,25 +1,18 @@
 /** Auth methods of the type "kubernetes": the API server vouches for a service account. */
-import type { Field, FieldTable } from "../../../core/agent/internal.ts";
-import type { JsonObject, StringMap } from "../../../core/plugin/mod.ts";
+import { struct, text } from "../../../core/agent/internal.ts";
+import type { JsonObject } from "../../../core/plugin/mod.ts";
 import { valueAt } from "./claims.ts";
 import { fetchJson } from "./fetch.ts";
 import { Settings } from "./settings.ts";
 import { hasCertificate } from "./signatures.ts";
-import { type Facts, type LoginPorts, prefixed, refuse, type Validator } from "./validator.ts";
+import { type LoginPorts, prefixed, refuse, type Validator } from "./validator.ts";
 
 /** Both names become part of a path, so they may hold only what Kubernetes allows in them. */
 const accountPattern = /^system:serviceaccount:([a-z0-9][a-z0-9-]*):([a-z0-9][a-z0-9.-]*)$/;
 const jwtPattern = /^[\w-]+\.[\w-]+\.[\w-]*$/;
 
 const accountFacts = ["namespace", "name", "uid"];
-const accountField = (name: string): Field<StringMap> => ({ kind: "text", get: (account) => account[name] ?? "" });
-const fields: FieldTable<Facts> = {
-  serviceaccount: {
-    kind: "record",
-    get: (facts) => facts["serviceaccount"],
-    fields: Object.fromEntries(accountFacts.map((name) => [name, accountField(name)])),
-  },
-};
+const fields = struct({ serviceaccount: struct(Object.fromEntries(accountFacts.map((name) => [name, text]))) });
 
 /** Throws `rejected` if the Config is wrong. */
 export function kubernetesValidator(ports: LoginPorts, config: JsonObject): Validator {

@@ -1,5 +1,5 @@
 /** The part of a login that depends on the type of the auth method. */
-import type { Charge, FieldTable } from "../../../core/agent/internal.ts";
+import type { Charge, RecordShape } from "../../../core/agent/internal.ts";
 import { AgentError, type Runtime } from "../../../core/plugin/mod.ts";
 
 export type LoginPorts = Pick<Runtime, "clock" | "httpClient">;
@@ -9,7 +9,7 @@ export type Facts = Readonly<Record<string, Readonly<Record<string, string | rea
 
 export interface Validator {
   /** The fields that selectors may use. */
-  readonly fields: FieldTable<Facts>;
+  readonly fields: RecordShape<Facts>;
   /** The names that a bind name may use, such as "value.team". */
   readonly variables: readonly string[];
   /** Rejects if the keys or certificates of the Config cannot be used. */

@@ -5,7 +5,7 @@ import { openApi, readBody } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
 import { type Call, CommandError, complain, defineCommand, orFail, say } from "../command.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
-import type { ServiceDefinition } from "../../../core/definitions/definitions.ts";
+import type { ServiceDefinition } from "../../../core/config/definitions/definitions.ts";
 import { loadServices } from "../../../core/config/load.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { CliContext } from "../context.ts";

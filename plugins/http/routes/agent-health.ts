@@ -8,11 +8,13 @@ import { utf8 } from "../../../core/types/bytes.ts";
 import { callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { jsonArray, jsonString, jsonStrings } from "../../../core/go/json-write.ts";
+import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
 import { isPretty, refuseNamespace } from "../query.ts";
 import { jsonReply, HttpError } from "../reply.ts";
-import { agentServiceJson, checkHead } from "../shapes.ts";
+import { agentServiceJson } from "../shapes.ts";
 import { sameName } from "../../../core/types/names.ts";
+import { jsonWriter } from "../../../core/schema/write-json.ts";
+import { clientCheck } from "../../../core/catalog/model/record-variants.ts";
 
 export function agentHealthRoutes(context: ApiContext): readonly Route[] {
   return [
@@ -103,8 +105,7 @@ const worse = (left: Status, right: Status): Status => (order.indexOf(right) > o
  * definition.
  */
 function clientCheckJson({ check }: LocalCheck, node: string): string {
-  const tags = check.serviceTags.length === 0 ? "null" : jsonStrings(check.serviceTags);
-  const definition =
-    '{"Interval":"0s","Timeout":"0s","DeregisterCriticalServiceAfter":"0s","HTTP":"","Header":null,"Method":"","Body":"","TLSSkipVerify":false,"TCP":""}';
-  return `${checkHead(check, node, check.serviceName, tags)}"Type":"","Definition":${definition},"CreateIndex":0,"ModifyIndex":0}`;
+  return writeClientCheck({ node, createIndex: 0, modifyIndex: 0, ...check, type: "" });
 }
+
+const writeClientCheck = jsonWriter(clientCheck, "null");

@@ -10,7 +10,7 @@ import { inTurns } from "../../../core/time/turns.ts";
 import { callerOf, filteredHeaders, seesCheck } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { jsonString, jsonStrings, sortByBytes } from "../../../core/go/json-write.ts";
+import { jsonString, sortByBytes } from "../../../core/go/json-write.ts";
 import type { LocalApi } from "../../../core/api/local.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
@@ -18,7 +18,7 @@ import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { isPretty, parseWait, refuseNamespace } from "../query.ts";
 import { HttpError, jsonHeaders, jsonReply } from "../reply.ts";
-import { agentServiceJson, checkHead, checkKind } from "../shapes.ts";
+import { agentServiceJson, checkJson } from "../shapes.ts";
 import { listBody } from "../shared.ts";
 import { contentHash } from "./content-hash.ts";
 import { checkFilter, serviceFilter } from "./filters.ts";
@@ -81,10 +81,7 @@ function checks(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
     entries: agent.local.checks,
     isVisible: (caller, { check }) => seesCheck(agent, caller, check.checkId),
     keep: ({ check }) => keep?.({ ...check, node, createIndex: 0, modifyIndex: 0 } satisfies CheckRecord) ?? true,
-    write: ([id, { check }]) => {
-      const head = checkHead(check, node, check.serviceName, jsonStrings(check.serviceTags));
-      return `${jsonString(id)}:${head}${checkKind(check)}"Definition":{},"CreateIndex":0,"ModifyIndex":0}`;
-    },
+    write: ([id, { check }]) => `${jsonString(id)}:${checkJson({ node, createIndex: 0, modifyIndex: 0, ...check })}`,
   });
 }
 

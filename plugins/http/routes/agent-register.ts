@@ -12,10 +12,10 @@ import {
 } from "../../../core/api/local-access.ts";
 import { checkDefinitionType, serviceDefinitionType } from "../registration/go-structs.ts";
 import { parseCheckRegistration, parseServiceRegistration } from "../registration/parse.ts";
-import { sidecarOf } from "../../../core/definitions/sidecar.ts";
-import type { ServiceDefinition } from "../../../core/definitions/definitions.ts";
-import { validateCheckDefinition, validateServiceDefinition } from "../../../core/definitions/validate.ts";
-import { tenancy } from "../../../core/definitions/later-fields.ts";
+import { sidecarOf } from "../../../core/config/definitions/sidecar.ts";
+import type { ServiceDefinition } from "../../../core/config/definitions/definitions.ts";
+import { validateCheckDefinition, validateServiceDefinition } from "../../../core/config/definitions/validate.ts";
+import { tenancy } from "../../../core/config/definitions/later-fields.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { type LiteralJson, readJson } from "../../../core/go/json.ts";
 import { decodeOrRefuse, jsonBodyBytesMax, readBody, textOf } from "../bodies.ts";

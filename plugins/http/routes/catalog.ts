@@ -1,5 +1,5 @@
 /** /v1/catalog/: nodes and services, and registering them without an agent. */
-import { catalogCheckType } from "../../../core/definitions/check-kind.ts";
+import { catalogCheckType } from "../../../core/config/definitions/check-kind.ts";
 import type { Answers, ItemOf } from "../../../core/catalog/model/queries.ts";
 import type { ServiceInstance } from "../../../core/catalog/model/records.ts";
 import { shapedJson } from "../../../core/connect/entry-json.ts";
@@ -18,9 +18,9 @@ import {
   serviceFields,
   stringMap,
   textOf,
+  localityField,
 } from "../bodies.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
-import { localityField } from "../registration/proxy.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import { cacheControlOf, cacheHeaders } from "../cache.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";

@@ -3,32 +3,36 @@
  * of queries itself.
  */
 import { compileFilter } from "../../../core/catalog/filter/filter.ts";
-import { checkFields, type FieldTable, serviceFields } from "../../../core/catalog/filter/filter-fields.ts";
+import { checkFields, serviceFields } from "../../../core/catalog/filter/filter-fields.ts";
 import type { CheckRecord, ServiceFields } from "../../../core/catalog/model/records.ts";
 import type { Member } from "../../../core/api/cluster.ts";
 import { memberStatus } from "../shapes.ts";
 import { filterBudget } from "../../../core/types/budget.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
+import type { RecordShape } from "../../../core/schema/table.ts";
+import { int, map, type Shape, struct, text } from "../../../core/schema/schema.ts";
 
 /** Returns undefined for an empty expression. Throws `rejected` with Consul's text. */
 export function serviceFilter(expression: string): ((service: ServiceFields) => boolean) | undefined {
   return compileFilter(expression, serviceFields, filterBudget(true));
 }
 
+const selector = (shape: Shape, get: (member: Member) => unknown): Shape => ({ ...shape, get });
+
 /** The selectors for members, under the names that /v1/agent/members shows. */
-const memberFields: FieldTable<Member> = {
-  Name: { kind: "text", get: (member) => member.name },
-  Addr: { kind: "text", get: (member) => member.address },
-  Port: { kind: "integer", get: (member) => member.port },
-  Tags: { kind: "map", get: (member) => member.tags, element: { kind: "text", get: (tag: string) => tag } },
-  Status: { kind: "integer", get: (member) => memberStatus[member.status] },
-  ProtocolMin: { kind: "integer", get: (member) => member.protocolMin },
-  ProtocolMax: { kind: "integer", get: (member) => member.protocolMax },
-  ProtocolCur: { kind: "integer", get: (member) => member.protocolCur },
-  DelegateMin: { kind: "integer", get: (member) => member.delegateMin },
-  DelegateMax: { kind: "integer", get: (member) => member.delegateMax },
-  DelegateCur: { kind: "integer", get: (member) => member.delegateCur },
-};
+const memberFields: RecordShape<Member> = struct({
+  Name: selector(text, (member) => member.name),
+  Addr: selector(text, (member) => member.address),
+  Port: selector(int, (member) => member.port),
+  Tags: selector(map(text), (member) => member.tags),
+  Status: selector(int, (member) => memberStatus[member.status]),
+  ProtocolMin: selector(int, (member) => member.protocolMin),
+  ProtocolMax: selector(int, (member) => member.protocolMax),
+  ProtocolCur: selector(int, (member) => member.protocolCur),
+  DelegateMin: selector(int, (member) => member.delegateMin),
+  DelegateMax: selector(int, (member) => member.delegateMax),
+  DelegateCur: selector(int, (member) => member.delegateCur),
+});
 
 /** Does the same for members. */
 export function memberFilter(expression: string): ((member: Member) => boolean) | undefined {

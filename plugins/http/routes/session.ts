@@ -6,10 +6,10 @@ import { sessionFault } from "../../../core/catalog/model/validate-session.ts";
 import type { WriteOptions } from "../../../core/api/store.ts";
 import { uuid } from "../../../core/ports/crypto.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { decodeBody, fields, list, optionalBody, textOf, textsOf } from "../bodies.ts";
+import { decodeBody, fields, optionalBody, textOf, textsOf } from "../bodies.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { any, custom, type DecodedFields, slice, string, struct, uint64 } from "../../../core/go/json-decode.ts";
+import { custom, type DecodedFields, struct } from "../../../core/go/json-decode.ts";
 import { JsonError } from "../../../core/go/json.ts";
 import { jsonString } from "../../../core/go/json-write.ts";
 import { isPretty, readWithoutNamespace, refuseNamespace, parseWriteOptions } from "../query.ts";
@@ -18,6 +18,9 @@ import { sessionJson } from "../shapes.ts";
 import { rendered } from "../shared.ts";
 import { requiredName } from "./selection.ts";
 import { rejected } from "../../../core/types/errors.ts";
+import { goFields } from "../registration/go-types.ts";
+import { sessionTable } from "../../../core/catalog/model/record-tables.ts";
+import { jsonReader } from "../../../core/schema/read.ts";
 
 export function sessionRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;
@@ -72,25 +75,12 @@ export function sessionRoutes(context: ApiContext): readonly Route[] {
 
 const lockDelayDefault = 15_000;
 
-const sessionBody = custom(
-  struct("struct { LockDelay interface {}; *structs.Alias }", {
-    LockDelay: any,
-    ID: string,
-    Name: string,
-    Node: string,
-    Behavior: string,
-    TTL: string,
-    NodeChecks: slice(string),
-    ServiceChecks: slice(struct("structs.ServiceCheck", { ID: string, Namespace: string })),
-    Checks: slice(string),
-    CreateIndex: uint64,
-    ModifyIndex: uint64,
-  }),
-  (value) => {
-    lockDelayOf(fields(value)?.["LockDelay"]);
-    return value;
-  },
-);
+const sessionBody = custom(struct("struct { LockDelay interface {}; *structs.Alias }", goFields(sessionTable)), (value) => {
+  lockDelayOf(fields(value)?.["LockDelay"]);
+  return value;
+});
+
+const readSession = jsonReader(sessionTable);
 
 async function create(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   refuseNamespace(request);
@@ -112,23 +102,16 @@ async function create(context: ApiContext, request: HttpRequest): Promise<HttpRe
 function newSession(context: ApiContext, body: DecodedFields, here: boolean): NewSession {
   const { config } = context.agent;
   const node = body["Node"] === undefined ? config.nodeName : textOf(body["Node"]);
-  const behavior = textOf(body["Behavior"]);
-  const ttl = textOf(body["TTL"]);
+  const { createIndex: _create, modifyIndex: _modify, ...given } = readSession(body);
+  const { behavior, ttl } = given;
   const fault = sessionFault({ node, behavior, ttl: here ? ttl : "" }, config.sessionTtlMin);
   if (fault !== undefined) throw rejected(fault);
-  const serviceChecks = body["ServiceChecks"];
   return {
+    ...given,
     id: uuid(context.crypto),
-    name: textOf(body["Name"]),
     node,
     lockDelay: "LockDelay" in body ? lockDelayOf(body["LockDelay"]) : lockDelayDefault,
-    behavior: behavior === "delete" ? "delete" : "release",
-    ttl,
     ...sessionChecks(body),
-    serviceChecks:
-      serviceChecks === undefined || serviceChecks === null
-        ? undefined
-        : list(serviceChecks).map((check) => ({ id: textOf(check["ID"]), namespace: textOf(check["Namespace"]) })),
   };
 }
 

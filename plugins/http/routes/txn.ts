@@ -5,9 +5,8 @@ import { readKey } from "../../../core/api/read-key.ts";
 import type { ReadMeta } from "../../../core/api/store.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError, rejected } from "../../../core/types/errors.ts";
-import { tenancy } from "../../../core/definitions/later-fields.ts";
-import { checkFields, fields, healthCheck, nodeService, number, serviceFields, stringMap, textOf, txnNode } from "../bodies.ts";
-import { localityField } from "../registration/proxy.ts";
+import { tenancy } from "../../../core/config/definitions/later-fields.ts";
+import { checkFields, fields, healthCheck, nodeService, number, serviceFields, textOf, txnNode } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import {
@@ -26,6 +25,8 @@ import { isPretty, readParameters, parseWriteOptions } from "../query.ts";
 import { jsonBody, jsonHeaders, jsonReply, HttpError } from "../reply.ts";
 import { txnResultJson } from "../shapes.ts";
 import { joined, leaderHeaders } from "../shared.ts";
+import { jsonReader } from "../../../core/schema/read.ts";
+import { nodeTable } from "../../../core/catalog/model/record-tables.ts";
 
 const txnOps = slice(
   struct("api.TxnOp", {
@@ -172,22 +173,11 @@ function kvTxnOp(given: DecodedFields, valueBytesMax: number): TxnOp {
   };
 }
 
+const readNode = jsonReader(nodeTable);
+
 function nodeTxnOp(given: DecodedFields, datacenter: string): TxnOp {
-  const node = fields(given["Node"]) ?? {};
-  return {
-    on: "node",
-    verb: textOf(given["Verb"]) as TxnVerb,
-    node: {
-      id: textOf(node["ID"]),
-      node: textOf(node["Node"]),
-      address: textOf(node["Address"]),
-      datacenter: textOf(node["Datacenter"]) || datacenter,
-      taggedAddresses: stringMap(node["TaggedAddresses"]),
-      meta: stringMap(node["Meta"]),
-      ...localityField(node["Locality"]),
-      modifyIndex: number(node["ModifyIndex"]),
-    },
-  };
+  const { createIndex: _create, ...node } = readNode(fields(given["Node"]) ?? {});
+  return { on: "node", verb: textOf(given["Verb"]) as TxnVerb, node: { ...node, datacenter: node.datacenter || datacenter } };
 }
 
 function serviceTxnOp(given: DecodedFields): TxnOp {

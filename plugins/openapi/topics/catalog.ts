@@ -19,23 +19,9 @@ import {
   query,
   type Topic,
 } from "../operation.ts";
-import {
-  addresses,
-  check,
-  connect,
-  coordinate,
-  instance,
-  maybeTime,
-  node,
-  nodeHead,
-  ports,
-  locality,
-  proxy,
-  service,
-  status,
-  weights,
-} from "../records.ts";
-import { boolean, each, indexes, integer, list, map, named, object, orNull, string, stringMap, strings } from "../schema.ts";
+import { check, coordinate, instance, maybeTime, node, namedRecord, nodeNotes, service, status } from "../records.ts";
+import { boolean, each, indexes, list, map, named, object, orNull, string, strings } from "../schema.ts";
+import { serviceNode } from "../../../core/catalog/model/record-variants.ts";
 
 const names = {
   service: "The name of the service.",
@@ -52,36 +38,17 @@ const selection: readonly Feature[] = [discovery, filter, near, nodeMeta];
 const merging = query("merge-central-config", boolean, "Shows proxies with their central defaults. It needs no value.");
 const ofInstances = [query("tag", strings, "Keeps the instances that have all these tags."), ...selection, merging, cached];
 
-const serviceNode = named(
-  "CatalogInstance",
-  "An instance and its node in one object.",
-  object({
-    ...nodeHead,
-    Datacenter: string,
-    NodeMeta: orNull(stringMap),
-    ...each("ServiceKind ServiceID ServiceName", string),
-    ServiceTags: strings,
-    ServiceAddress: [string, "If it is empty, use `Address`."],
-    "ServiceTaggedAddresses?": addresses,
-    ServiceWeights: weights,
-    ServiceMeta: stringMap,
-    ServicePort: integer,
-    "ServicePorts?": ports,
-    ServiceEnableTagOverride: boolean,
-    ServiceProxy: proxy,
-    ServiceConnect: connect,
-    "ServiceSocketPath?": string,
-    "ServiceLocality?": orNull(locality),
-    ...indexes,
-  }),
-);
+const catalogInstance = namedRecord("CatalogInstance", "An instance and its node in one object.", serviceNode, {
+  ...nodeNotes,
+  ServiceAddress: "If it is empty, use `Address`.",
+});
 
 function catalogInstances(summary: string): Operation {
   return {
     summary,
     acl: visibleInstances,
     uses: ofInstances,
-    answers: { 200: json(list(serviceNode), "The instances, whatever their health.") },
+    answers: { 200: json(list(catalogInstance), "The instances, whatever their health.") },
   };
 }
 

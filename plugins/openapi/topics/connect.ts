@@ -1,7 +1,7 @@
 /** Intentions, certificates and config entries. */
 import { chainShape, overridesShape } from "../../../core/connect/discovery-chain.ts";
 import { entryShapes, requestRulesShape } from "../../../core/connect/entry-schema.ts";
-import type { Shape } from "../../../core/connect/entry-shapes.ts";
+import type { Shape } from "../../../core/schema/schema.ts";
 import { shapeSchema } from "../derived.ts";
 import {
   alwaysTrue,

@@ -1,27 +1,14 @@
 /** The reads of the web UI, and routes for features that this agent does not have. */
 import { blocking, filter, json, noAcl, type Operation, query, type Topic } from "../operation.ts";
-import { check, nodeHead, service } from "../records.ts";
-import {
-  anything,
-  boolean,
-  each,
-  type Fields,
-  integer,
-  list,
-  named,
-  object,
-  oneOf,
-  orNull,
-  string,
-  stringMap,
-  strings,
-} from "../schema.ts";
+import { check, nodeNotes, recordFields, service } from "../records.ts";
+import { anything, boolean, each, type Fields, integer, list, named, object, oneOf, orNull, string, strings } from "../schema.ts";
 import { toReadGateway, visibleInstances } from "./catalog.ts";
+import { nodeInfoHead } from "../../../core/catalog/model/record-variants.ts";
 
 const nodeInfo = named(
   "NodeDetails",
   "A node with its services and checks.",
-  object({ ...nodeHead, Meta: orNull(stringMap), Services: orNull(list(service)), Checks: orNull(list(check)) }),
+  object({ ...recordFields(nodeInfoHead, nodeNotes), Services: orNull(list(service)), Checks: orNull(list(check)) }),
 );
 
 const summaryFields: Fields = {

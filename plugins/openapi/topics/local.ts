@@ -13,13 +13,15 @@ import {
   type Topic,
   wait,
 } from "../operation.ts";
-import { check, connect, maybeTime, proxy, serviceHead, status } from "../records.ts";
+import { check, maybeTime, namedRecord, serviceNotes, status } from "../records.ts";
 import { boolean, each, either, integer, list, map, named, object, oneOf, orNull, string } from "../schema.ts";
+import { agentService as agentServiceShape } from "../../../core/catalog/model/record-variants.ts";
 
-const agentService = named(
+const agentService = namedRecord(
   "AgentService",
   "An instance of a service, as its own agent has it.",
-  object({ ...serviceHead, "Datacenter?": string, "ContentHash?": string, "Proxy?": proxy, "Connect?": connect }),
+  agentServiceShape,
+  serviceNotes,
 );
 
 const serviceHealth = named(

@@ -1,5 +1,5 @@
 import { type GivenService, parseCheck, parseService } from "../../../adapters/compose/given-definitions.ts";
-import { checkDefinition } from "../../../core/definitions/defaults.ts";
+import { checkDefinition } from "../../../core/config/definitions/defaults.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const http = "http://127.0.0.1/health";

@@ -1,5 +1,5 @@
-import { catalogCheckType, checkKind, checkType } from "../../../core/definitions/check-kind.ts";
-import { checkDefinition } from "../../../core/definitions/defaults.ts";
+import { catalogCheckType, checkKind, checkType } from "../../../core/config/definitions/check-kind.ts";
+import { checkDefinition } from "../../../core/config/definitions/defaults.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 describe("the kind of a check", () => {

@@ -1,8 +1,8 @@
 import { fc } from "../../support/property.ts";
-import { checkDefinition } from "../../../core/definitions/defaults.ts";
-import type { CheckDefinition, ServiceDefinition } from "../../../core/definitions/definitions.ts";
+import { checkDefinition } from "../../../core/config/definitions/defaults.ts";
+import type { CheckDefinition, ServiceDefinition } from "../../../core/config/definitions/definitions.ts";
 import { parseCheckRegistration, parseServiceRegistration } from "../../../plugins/http/registration/parse.ts";
-import { validateCheckDefinition, validateServiceDefinition } from "../../../core/definitions/validate.ts";
+import { validateCheckDefinition, validateServiceDefinition } from "../../../core/config/definitions/validate.ts";
 import { type LiteralJson, parseLiteralJson } from "../../../core/go/json.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";

@@ -1,5 +1,5 @@
-import { serviceDefinition } from "../../../core/definitions/defaults.ts";
-import { sidecarOf } from "../../../core/definitions/sidecar.ts";
+import { serviceDefinition } from "../../../core/config/definitions/defaults.ts";
+import { sidecarOf } from "../../../core/config/definitions/sidecar.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 describe("the default check of a sidecar", () => {

@@ -1,7 +1,7 @@
 /** Checks through their ports: the calls to each port, and the results in Consul's words. */
 import { ChecksDriver } from "../../../../core/agent/checks/driver.ts";
 import type { CheckFields } from "../../../../core/catalog/model/records.ts";
-import type { CheckDefinition } from "../../../../core/definitions/definitions.ts";
+import type { CheckDefinition } from "../../../../core/config/definitions/definitions.ts";
 import type { LocalCheck, LocalService } from "../../../../core/api/local.ts";
 import type { ProcessCommand, ProcessResult, HttpClientRequest, HttpClientResponse, Logger } from "../../../../core/ports/mod.ts";
 import type { ByteStream } from "../../../../core/ports/streams.ts";

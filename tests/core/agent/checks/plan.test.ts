@@ -1,5 +1,5 @@
-import type { CheckDefinition } from "../../../../core/definitions/definitions.ts";
-import { checkTypeProblem } from "../../../../core/definitions/validate.ts";
+import type { CheckDefinition } from "../../../../core/config/definitions/definitions.ts";
+import { checkTypeProblem } from "../../../../core/config/definitions/validate.ts";
 import { fc } from "../../../support/property.ts";
 import { keepFront } from "../../../../core/agent/checks/output.ts";
 import { planCheck } from "../../../../core/agent/checks/plan.ts";

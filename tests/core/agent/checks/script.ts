@@ -15,8 +15,8 @@
  * There is no randomness in these tests: a check first runs half an interval after it was added.
  */
 import type { CheckStatus } from "../../../../core/catalog/model/records.ts";
-import { checkDefinition } from "../../../../core/definitions/defaults.ts";
-import type { CheckDefinition } from "../../../../core/definitions/definitions.ts";
+import { checkDefinition } from "../../../../core/config/definitions/defaults.ts";
+import type { CheckDefinition } from "../../../../core/config/definitions/definitions.ts";
 import { formatDuration, parseDuration } from "../../../../core/go/duration.ts";
 import { planCheck } from "../../../../core/agent/checks/plan.ts";
 import { type CheckInput, ChecksMachine } from "../../../../core/agent/checks/checks.ts";

@@ -3,7 +3,7 @@ import { CentralConfig } from "../../../../core/agent/local/central-config.ts";
 import { serviceFields } from "../../../../core/agent/local/definition.ts";
 import { LocalState } from "../../../../core/agent/local/local.ts";
 import { createPersisted } from "../../../../core/agent/local/persisted.ts";
-import { serviceDefinition } from "../../../../core/definitions/defaults.ts";
+import { serviceDefinition } from "../../../../core/config/definitions/defaults.ts";
 import type { JsonObject } from "../../../../core/types/json.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";

@@ -1,7 +1,7 @@
 /** `connect.sidecar_service`: the short form of a second service, the proxy of the first. */
-import { defaultPort } from "../catalog/model/ports.ts";
-import { formatAddress } from "../ports/net.ts";
-import type { Millis } from "../types/ids.ts";
+import { defaultPort } from "../../catalog/model/ports.ts";
+import { formatAddress } from "../../ports/net.ts";
+import type { Millis } from "../../types/ids.ts";
 import { checkDefinition } from "./defaults.ts";
 import type { ServiceDefinition } from "./definitions.ts";
 

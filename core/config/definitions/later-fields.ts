@@ -3,10 +3,9 @@
  * Current clients send many of them without being asked, so each is taken while it is empty. A
  * value that asks for something is refused with the name of the feature.
  *
- * Later fields that are built are fields like any other: in bodies.ts and
- * registration/go-structs.ts of plugins/http.
+ * Later fields that are built are fields like any other, in the tables of their records.
  */
-import type { LaterFields } from "../go/json-decode.ts";
+import type { LaterFields } from "../../go/json-decode.ts";
 
 const unsupported = (feature: string): string => `${feature} are not supported by this agent`;
 const partition = { neutral: "default", refusal: "Partitions are a Consul Enterprise feature" };

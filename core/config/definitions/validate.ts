@@ -2,12 +2,12 @@
  * Checks whether the values of a definition make sense together. Each function returns Consul's
  * error text, or undefined if there is no problem.
  */
-import { portsFault } from "../catalog/model/ports.ts";
-import type { Weights } from "../catalog/model/records.ts";
-import { nativeProblems, proxyProblems } from "../connect/proxy-rules.ts";
+import { portsFault } from "../../catalog/model/ports.ts";
+import type { Weights } from "../../catalog/model/records.ts";
+import { nativeProblems, proxyProblems } from "../../connect/proxy-rules.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
-import { errorList } from "../go/text.ts";
-import { metaFault } from "../catalog/model/validate-service.ts";
+import { errorList } from "../../go/text.ts";
+import { metaFault } from "../../catalog/model/validate-service.ts";
 
 /** Reports only the first violation, so the rules stand in Consul's order. */
 export function validateServiceDefinition(service: ServiceDefinition): string | undefined {

@@ -4,7 +4,7 @@
  * A definition can have the fields of several kinds. Consul then runs the first of one order,
  * and shows the first of another as the check's type.
  */
-import type { JsonObject } from "../types/json.ts";
+import type { JsonObject } from "../../types/json.ts";
 import type { CheckDefinition } from "./definitions.ts";
 
 export type CheckKind =

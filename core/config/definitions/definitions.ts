@@ -7,32 +7,19 @@
  *
  * Durations are in milliseconds. Defaults that depend on the agent are not filled in yet.
  */
-import type { Locality, ServiceAddress, ServicePort, Weights } from "../catalog/model/records.ts";
-import type { JsonObject, StringMap } from "../types/json.ts";
-import type { Millis } from "../types/ids.ts";
+import type { ServiceFields, ServicePort, Weights } from "../../catalog/model/records.ts";
+import type { Millis } from "../../types/ids.ts";
 
-export interface ServiceDefinition {
-  readonly kind: string;
+export interface ServiceDefinition extends Omit<ServiceFields, "service" | "ports" | "weights"> {
   /** "" means that the ID is the name. */
   readonly id: string;
   readonly name: string;
-  readonly tags: readonly string[];
-  readonly address: string;
-  readonly taggedAddresses: Readonly<Record<string, ServiceAddress>> | undefined;
-  readonly meta: StringMap | undefined;
-  readonly port: number;
   /** Ports with names, instead of `port`. */
   readonly ports: readonly ServicePort[];
-  readonly socketPath?: string | undefined;
-  readonly locality?: Locality | undefined;
   readonly weights: Weights | undefined;
   readonly token: string;
-  readonly enableTagOverride: boolean;
   /** The checks of both `check` and `checks`. */
   readonly checks: readonly CheckDefinition[];
-  /** Consul's Proxy object with its CamelCase keys. */
-  readonly proxy: JsonObject | undefined;
-  readonly connectNative: boolean;
   readonly sidecar: ServiceDefinition | undefined;
   /** Set by sidecar.ts. Such a service is removed with the one that defined it. */
   readonly isSidecar?: true;

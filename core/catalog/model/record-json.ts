@@ -1,0 +1,27 @@
+/** Reads nodes, services and checks from the JSON of the HTTP API. */
+import { jsonReader } from "../../schema/read.ts";
+import { type AnyRecord, keysOf, type RecordShape } from "../../schema/table.ts";
+import { invalidProperty } from "../../schema/validate.ts";
+import { checkFieldsTable, nodeTable, serviceFieldsTable } from "./record-tables.ts";
+import type { CheckFields, NodeRecord, ServiceFields } from "./records.ts";
+
+/**
+ * Reads a record from a parsed reply of the HTTP API. The result has every property, also those
+ * that are undefined. Throws if a field has a wrong type, because the catalog trusts the types.
+ */
+export const recordFromJson: {
+  node(json: object): NodeRecord;
+  service(json: object): ServiceFields;
+  check(json: object): CheckFields;
+} = { node: checkedReader(nodeTable), service: checkedReader(serviceFieldsTable), check: checkedReader(checkFieldsTable) };
+
+function checkedReader<Row>(shape: RecordShape<Row>): (json: object) => Row {
+  const read = jsonReader(shape);
+  const unset = Object.fromEntries(keysOf(shape).map((key) => [key, undefined]));
+  return (json) => {
+    const row = { ...unset, ...read(json) };
+    const key = invalidProperty(shape, row as AnyRecord);
+    if (key !== undefined) throw new Error(`the field ${key} of a record has a wrong type`);
+    return row;
+  };
+}

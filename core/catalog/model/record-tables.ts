@@ -1,0 +1,185 @@
+/**
+ * One table for each of node, service, check and session. JSON, msgpack, equality, filters, the
+ * check of snapshots and OpenAPI all follow from these. record-variants.ts has their other forms.
+ */
+import { proxyShape } from "../../connect/proxy-shape.ts";
+import { millisOfNanoseconds } from "../../go/duration.ts";
+import {
+  anything,
+  choice,
+  duration,
+  flag,
+  int,
+  list,
+  map,
+  millis,
+  newer,
+  pointer,
+  type Shape,
+  sparse,
+  struct,
+  text,
+  time,
+  uint,
+  unfiltered,
+} from "../../schema/schema.ts";
+import { type Columns, field, internal, omitEmpty, table, without } from "../../schema/table.ts";
+import { isRecord } from "../../schema/validate.ts";
+import type { JsonObject } from "../../types/json.ts";
+import type {
+  CheckFields,
+  CheckRecord,
+  Indexed,
+  Locality,
+  NodeRecord,
+  ServiceAddress,
+  ServiceFields,
+  ServicePort,
+  ServiceRecord,
+  SessionRecord,
+  Weights,
+} from "./records.ts";
+
+const indexColumns: Columns<Indexed> = {
+  createIndex: field("CreateIndex", unfiltered(uint)),
+  modifyIndex: field("ModifyIndex", unfiltered(uint)),
+};
+
+/** The rows of the catalog always have such a property, so that they share one hidden class. */
+const common = (shape: Shape): Shape => ({ ...shape, isRare: false });
+const texts = list(text);
+const textMap = pointer(map(text));
+
+export const localityTable = table<Locality>("structs.Locality", { region: field("Region", text), zone: field("Zone", text) });
+const locality = omitEmpty("Locality", newer(unfiltered(pointer(localityTable))));
+
+export const nodeTable = table<NodeRecord>("api.Node", {
+  id: field("ID", text),
+  node: field("Node", text),
+  address: field("Address", text),
+  datacenter: field("Datacenter", text),
+  taggedAddresses: field("TaggedAddresses", textMap),
+  meta: field("Meta", textMap),
+  locality,
+  ...indexColumns,
+});
+
+export const addressTable = table<ServiceAddress>("structs.ServiceAddress", {
+  address: field("Address", text),
+  port: field("Port", int),
+});
+export const portTable = table<ServicePort>("structs.ServicePort", {
+  name: field("Name", text),
+  port: field("Port", int),
+  isDefault: field("Default", flag),
+});
+export const weightsTable = table<Weights>("structs.Weights", { passing: field("Passing", int), warning: field("Warning", int) });
+
+/** If one of the weights is invalid, both get their defaults. */
+const validWeights = (given: Weights): Weights => (given.passing < 1 || given.warning < 0 ? { passing: 1, warning: 1 } : given);
+
+/** Our records keep only the flag. */
+const connect: Shape = {
+  ...struct({ Native: flag, SidecarService: unfiltered(anything) }),
+  get: (service: ServiceFields) => ({ Native: service.connectNative }),
+  finish: (given: JsonObject) => given["Native"] === true,
+  test: (value) => typeof value === "boolean",
+};
+
+export const serviceColumns: Columns<ServiceFields> = {
+  kind: omitEmpty("Kind", text),
+  id: field("ID", text),
+  service: field("Service", text),
+  tags: field("Tags", texts),
+  address: field("Address", text),
+  taggedAddresses: omitEmpty("TaggedAddresses", pointer(map(addressTable))),
+  meta: field("Meta", textMap),
+  port: omitEmpty("Port", int),
+  ports: omitEmpty("Ports", common(newer(list(portTable)))),
+  socketPath: omitEmpty("SocketPath", newer(text)),
+  weights: field("Weights", { ...weightsTable, finish: validWeights }),
+  enableTagOverride: field("EnableTagOverride", flag),
+  locality,
+  proxy: field("Proxy", sparse({ ...proxyShape, test: isRecord })),
+  connectNative: field("Connect", connect),
+};
+
+export const serviceFieldsTable = table<ServiceFields>("structs.NodeService", serviceColumns);
+export const serviceTable = table<ServiceRecord>("structs.NodeService", {
+  node: internal(text),
+  ...serviceColumns,
+  ...indexColumns,
+});
+
+/** The `Definition` of a check in the catalog. */
+export const healthDefinitionShape = struct({
+  Interval: duration,
+  OutputMaxSize: uint,
+  Timeout: duration,
+  DeregisterCriticalServiceAfter: duration,
+  HTTP: text,
+  TLSSkipVerify: flag,
+  Header: map(pointer(texts)),
+  Method: text,
+  Body: text,
+  TCP: text,
+  ScriptArgs: texts,
+  DockerContainerID: text,
+  Shell: text,
+  GRPC: text,
+  GRPCUseTLS: flag,
+  AliasNode: text,
+  AliasService: text,
+  // Consul's JSON has this duration in nanoseconds. It must stay within Go's 64 bits.
+  TTL: { ...int, finish: (given: number) => Math.round(millisOfNanoseconds(given) * 1e6) },
+  TLSServerName: newer(text),
+  DisableRedirects: newer(flag),
+  TCPUseTLS: newer(flag),
+  UDP: newer(text),
+  H2PING: newer(text),
+  H2PingUseTLS: newer(flag),
+  OSService: newer(text),
+  SessionName: newer(text),
+});
+
+const checkColumns: Columns<CheckRecord> = {
+  node: field("Node", text),
+  checkId: field("CheckID", text),
+  name: field("Name", text),
+  status: field("Status", text),
+  notes: field("Notes", text),
+  output: field("Output", text),
+  serviceId: field("ServiceID", text),
+  serviceName: field("ServiceName", text),
+  serviceTags: field("ServiceTags", texts),
+  type: field("Type", text),
+  interval: field("Interval", common(newer(text))),
+  timeout: field("Timeout", common(newer(text))),
+  exposedPort: field("ExposedPort", common(newer(int))),
+  definition: field("Definition", unfiltered({ ...healthDefinitionShape, test: isRecord })),
+  since: internal(sparse(time)),
+  ...indexColumns,
+};
+
+export const checkTable = table<CheckRecord>("structs.HealthCheck", checkColumns);
+export const checkFieldsTable = table<CheckFields>(
+  "structs.HealthCheck",
+  without(checkColumns, "node", "serviceName", "serviceTags", "since", "createIndex", "modifyIndex"),
+);
+
+type ServiceCheck = NonNullable<SessionRecord["serviceChecks"]>[number];
+const serviceCheck = table<ServiceCheck>("structs.ServiceCheck", { id: field("ID", text), namespace: field("Namespace", text) });
+
+export const sessionTable = table<SessionRecord>("structs.Session", {
+  id: field("ID", text),
+  name: field("Name", text),
+  node: field("Node", text),
+  lockDelay: field("LockDelay", millis),
+  behavior: field("Behavior", { ...choice("release delete"), finish: (given: string) => given || "release" }),
+  ttl: field("TTL", text),
+  nodeChecks: field("NodeChecks", texts),
+  serviceChecks: field("ServiceChecks", pointer(list(serviceCheck))),
+  checks: omitEmpty("Checks", sparse(pointer(texts))),
+  isEnding: internal(sparse(flag)),
+  ...indexColumns,
+});

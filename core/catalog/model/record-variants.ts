@@ -1,0 +1,85 @@
+/** The other structs in which Consul has the records of record-tables.ts. */
+import { agentProxyShape } from "../../connect/proxy-shape.ts";
+import { shown, struct, text } from "../../schema/schema.ts";
+import { type AnyRecord, getter, mapFields, type RecordShape, renamed, variant } from "../../schema/table.ts";
+import { checkTable, healthDefinitionShape, nodeTable, serviceFieldsTable, serviceTable } from "./record-tables.ts";
+import type { NodeInfo, ServiceFields, ServiceInstance } from "./records.ts";
+
+const always = { isAlwaysShown: true };
+const ifSet = { isAlwaysShown: false };
+const metaOrEmpty = { isOptional: false, get: (service: ServiceFields) => service.meta ?? {} };
+
+/** A service in the replies of the catalog. `PeerName` is always empty. */
+export const catalogService = variant(serviceTable, { PeerName: shown(text) }, "... CreateIndex ModifyIndex");
+
+/** api.AgentService: a service as its own agent shows it. */
+export const agentService = variant<ServiceFields & { readonly ContentHash: string; readonly Datacenter: string }>(
+  serviceFieldsTable,
+  {
+    Meta: metaOrEmpty,
+    Port: always,
+    ContentHash: text,
+    // A gateway without settings has this field too, so its value must not be empty.
+    Proxy: { ...agentProxyShape, ...ifSet, get: ({ kind, proxy }: ServiceFields) => kind && { Mode: "", ...proxy } },
+    Connect: { ...ifSet, get: ({ connectNative }: ServiceFields) => connectNative && { Native: true } },
+    Datacenter: text,
+  },
+  "Kind ID Service Tags Meta Port Ports Address SocketPath ... Proxy Connect Datacenter Locality",
+);
+
+const shownByClients = "Interval Timeout DeregisterCriticalServiceAfter HTTP Header Method Body TLSSkipVerify TCP";
+
+/** api.HealthCheck: a check that has passed through Consul's client library. */
+export const clientCheck = variant(checkTable, {
+  Interval: null,
+  Timeout: null,
+  ExposedPort: ifSet,
+  Definition: variant(
+    healthDefinitionShape,
+    Object.fromEntries(shownByClients.split(" ").map((name) => [name, always])),
+    `${shownByClients} ...`,
+  ),
+});
+
+const bareNode = variant(nodeTable, { Locality: null, CreateIndex: null, ModifyIndex: null });
+
+/** The fields that structs.NodeInfo has besides services and checks. */
+export const nodeInfoHead = variant(bareNode, { Datacenter: null }) as RecordShape<NodeInfo["node"]>;
+
+const withPrefix = (name: string) =>
+  name === "Service" ? "ServiceName" : /^(Create|Modify)Index$/.test(name) ? name : `Service${name}`;
+
+/** The two parts of structs.ServiceNode, for reading it. */
+export const instanceNode = renamed(bareNode, (name) => (name === "Meta" ? "NodeMeta" : name));
+export const instanceService = renamed(serviceTable, withPrefix);
+
+const writtenService = variant(
+  serviceTable,
+  {
+    Kind: always,
+    // Here the wire has an empty list as such, and an empty map of addresses as nil.
+    Tags: { isOptional: true },
+    TaggedAddresses: {
+      get: ({ taggedAddresses = {} }: ServiceFields) => (Object.keys(taggedAddresses).length === 0 ? null : taggedAddresses),
+    },
+    Meta: metaOrEmpty,
+    Port: always,
+    SocketPath: always,
+    Locality: always,
+  },
+  "Kind ID Service Tags Address TaggedAddresses Weights ... Locality CreateIndex ModifyIndex",
+);
+
+/** structs.ServiceNode: an instance with its node's fields beside its own. */
+export const serviceNode: RecordShape<ServiceInstance> = struct({
+  ...fieldsOfPart("node", instanceNode),
+  ...fieldsOfPart("service", renamed(writtenService, withPrefix)),
+});
+
+/** The fields of the record in the property `part`, as fields of the object that has it. */
+export function fieldsOfPart<Part>(part: string, shape: RecordShape<Part>) {
+  return mapFields(shape, (field, name) => {
+    const get = getter(field, name);
+    return { ...field, get: (whole: AnyRecord) => get(whole[part] as AnyRecord) };
+  });
+}

@@ -1,0 +1,71 @@
+/**
+ * The tables of definitions. Request bodies, the keys of configuration files, the agent's own files
+ * and the CLI all follow from these.
+ */
+import { portTable, serviceColumns, weightsTable } from "../../catalog/model/record-tables.ts";
+import { jsonReader } from "../../schema/read.ts";
+import { anything, flag, int, list, map, millis, pointer, snakeCase, text } from "../../schema/schema.ts";
+import { field, internal, type RecordShape, table, without } from "../../schema/table.ts";
+import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
+
+export const checkDefinitionTable = table<CheckDefinition>("structs.CheckDefinition", {
+  id: field("ID", text),
+  name: field("Name", text),
+  notes: field("Notes", text),
+  serviceId: field("ServiceID", text),
+  token: field("Token", text),
+  status: field("Status", text),
+  args: field("ScriptArgs", list(text)),
+  http: field("HTTP", text),
+  header: field("Header", map(list(text))),
+  method: field("Method", text),
+  body: field("Body", text),
+  tcp: field("TCP", text),
+  grpc: field("GRPC", text),
+  udp: field("UDP", text),
+  h2ping: field("H2PING", text),
+  osService: field("OSService", text),
+  grpcUseTls: field("GRPCUseTLS", flag),
+  tcpUseTls: field("TCPUseTLS", flag),
+  h2pingUseTls: field("H2PingUseTLS", flag),
+  dockerContainerId: field("DockerContainerID", text),
+  shell: field("Shell", text),
+  aliasNode: field("AliasNode", text),
+  aliasService: field("AliasService", text),
+  ttl: field("TTL", millis),
+  interval: field("Interval", millis),
+  timeout: field("Timeout", millis),
+  tlsServerName: field("TLSServerName", text),
+  tlsSkipVerify: field("TLSSkipVerify", flag),
+  disableRedirects: field("DisableRedirects", flag),
+  successBeforePassing: field("SuccessBeforePassing", int),
+  failuresBeforeWarning: field("FailuresBeforeWarning", int),
+  failuresBeforeCritical: field("FailuresBeforeCritical", int),
+  deregisterCriticalServiceAfter: field("DeregisterCriticalServiceAfter", millis),
+  outputMaxSize: field("OutputMaxSize", int),
+});
+
+export const serviceDefinitionTable = table<ServiceDefinition>("structs.ServiceDefinition", {
+  name: field("Name", text),
+  ...without(serviceColumns, "service"),
+  ports: field("Ports", list(portTable)),
+  weights: field("Weights", pointer(weightsTable)),
+  token: field("Token", text),
+  // Each format has its own rules for the definitions inside a definition.
+  checks: internal(list(checkDefinitionTable)),
+  sidecar: internal(anything),
+  isSidecar: internal(flag),
+});
+
+export const readServiceDefinition: (json: object) => Omit<ServiceDefinition, "checks" | "sidecar"> =
+  jsonReader(serviceDefinitionTable);
+/** The caller must set the {@link durationFields}, which each format writes in its own way. */
+export const readCheckDefinition: (json: object) => { -readonly [Key in keyof CheckDefinition]: CheckDefinition[Key] } =
+  jsonReader(checkDefinitionTable);
+
+type NumberKey = keyof { [Key in keyof CheckDefinition as CheckDefinition[Key] extends number ? Key : never]: true };
+
+export function durationFields({ fields }: RecordShape<CheckDefinition>) {
+  const durations = Object.entries(fields).filter(([, { kind }]) => kind === "millis");
+  return durations.map(([name, { key }]) => ({ key: key as NumberKey, name, alias: snakeCase(name) }));
+}

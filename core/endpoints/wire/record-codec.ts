@@ -1,0 +1,119 @@
+/** Converts records to msgpack and back, by their tables. Build each function once, and keep it. */
+import type { Fields } from "../../codec/fields.ts";
+import type { Encodable } from "../../codec/msgpack.ts";
+import { formatDuration, parseDuration } from "../../go/duration.ts";
+import { recordReader } from "../../schema/read.ts";
+import type { Shape } from "../../schema/schema.ts";
+import { type AnyRecord, getter, type RecordShape } from "../../schema/table.ts";
+import { isEmpty, isObject, type Json } from "../../types/json.ts";
+import { decodeJson, encodeJson, millisField, nanoseconds, type Struct, structs } from "./values.ts";
+
+export function wireWriter<Row>({ fields }: RecordShape<Row>): (row: Row) => Struct {
+  // The wire has its fields in this order, so the encoder need not sort each struct.
+  const steps = Object.entries(fields)
+    .sort(([left], [right]) => (left < right ? -1 : 1))
+    .map(([name, shape]) => ({
+      name,
+      get: getter(shape, name),
+      write: valueWriter(shape),
+      omitsEmpty: shape.isSentOnlyIfSet === true,
+    }));
+  return (row) => {
+    const struct: Record<string, Encodable> = {};
+    for (const { name, get, write, omitsEmpty } of steps) {
+      const value = (get(row as AnyRecord) ?? null) as Json;
+      if (!(omitsEmpty && isEmpty(value))) struct[name] = write(value);
+    }
+    return struct;
+  };
+}
+
+/** A value that is absent or has a wrong type becomes zero, because Go would reject the message. */
+function valueWriter(shape: Shape): (value: Json) => Encodable {
+  switch (shape.kind) {
+    case "struct": {
+      const write = wireWriter<Json>(shape);
+      if (shape.properties !== undefined) return (value) => value && write(value);
+      // Most checks have no definition. Its empty fields would be two fifths of their bytes.
+      return (value) => (isEmpty(value) ? {} : write(value));
+    }
+    case "list": {
+      // Agents register an empty list as nil, and later compare the catalog with what they sent.
+      const [write, empty] = [valueWriter(shape.of), shape.isOptional ? [] : null];
+      return (value) => (!Array.isArray(value) ? null : value.length === 0 ? empty : value.map(write));
+    }
+    case "map": {
+      const write = valueWriter(shape.of);
+      return (value) => (isObject(value) ? new Map(Object.keys(value).map((key) => [key, write(value[key] as Json)])) : null);
+    }
+    case "string":
+      return (value) => (typeof value === "string" ? value : "");
+    case "bool":
+      return (value) => value === true;
+    case "millis":
+      return (value) => nanoseconds(value as number);
+    case "duration":
+      return (value) => {
+        const parsed = parseDuration(typeof value === "string" ? value : "0");
+        return parsed.kind === "duration" ? nanoseconds(parsed.millis) : 0;
+      };
+    case "any":
+      return encodeJson;
+    default:
+      return (value) => (typeof value === "number" ? Math.trunc(value) : 0);
+  }
+}
+
+/** As in Go, a missing or nil field is zero, and unknown ones are ignored. Throws `Malformed`. */
+export function wireReader<Row>(struct: RecordShape<Row>): (fields: Fields) => Row {
+  return recordReader(struct, (shape, name) => {
+    const read = valueReader(shape);
+    return (fields: Fields) => read(fields, name);
+  });
+}
+
+type ValueReader = (fields: Fields, name: string) => unknown;
+
+function valueReader(shape: Shape): ValueReader {
+  const read = presentReader(shape);
+  return shape.isOptional ? (fields, name) => (fields.value(name) === null ? undefined : read(fields, name)) : read;
+}
+
+function presentReader(shape: Shape): ValueReader {
+  switch (shape.kind) {
+    case "struct": {
+      const [read, isTable] = [wireReader(shape), shape.properties !== undefined];
+      return (fields, name) => {
+        const inner = fields.fields(name);
+        return !isTable && inner.isZero ? {} : read(inner);
+      };
+    }
+    case "list": {
+      if (shape.of.kind !== "struct") return (fields, name) => fields.texts(name);
+      const read = wireReader(shape.of);
+      return (fields, name) => structs(fields, name).map(read);
+    }
+    case "map": {
+      if (shape.of.kind === "string") return (fields, name) => fields.textMap(name);
+      const read = valueReader(shape.of);
+      return (fields, name) => {
+        const map = fields.fields(name);
+        return Object.fromEntries([...map.names()].map((key) => [key, read(map, key) ?? null]));
+      };
+    }
+    case "string":
+      return (fields, name) => fields.text(name);
+    case "bool":
+      return (fields, name) => fields.flag(name);
+    case "int":
+      return (fields, name) => fields.int64(name);
+    case "millis":
+      return millisField;
+    case "duration":
+      return (fields, name) => (fields.int64(name) === 0 ? "" : formatDuration(millisField(fields, name)));
+    case "any":
+      return (fields, name) => decodeJson(fields.value(name));
+    default:
+      return (fields, name) => fields.unsigned(name);
+  }
+}

@@ -1,0 +1,65 @@
+/** Builds records from Consul's structs. Call these functions once, and keep what they return. */
+import { isEmpty, isObject, type Json, type JsonObject } from "../types/json.ts";
+import { type Shape, snakeCase, zeroOf } from "./schema.ts";
+import type { RecordShape } from "./table.ts";
+
+/** V8 turns an object into a hash table if it gets more properties than this one by one. */
+const addedPropertiesMax = 19;
+
+/** Serves JSON and msgpack. `fieldReader` returns the function that reads one field of a source. */
+export function recordReader<Row, Source>(
+  struct: RecordShape<Row>,
+  fieldReader: (shape: Shape, name: string) => (source: Source) => unknown,
+): (source: Source) => Row {
+  const steps = Object.entries(struct.fields).map(([name, shape]) => ({
+    key: shape.key ?? name,
+    read: fieldReader(shape, name),
+    finish: shape.finish,
+    dropsEmpty: shape.isSparse === true || struct.properties === undefined,
+    keepsUnset: !shape.isRare && struct.properties !== undefined,
+  }));
+  const unset = steps.filter((step) => step.keepsUnset).map(({ key }) => [key, undefined]);
+  const template = unset.length > addedPropertiesMax ? Object.fromEntries(unset) : undefined;
+  return (source) => {
+    const row: Record<string, unknown> = template === undefined ? {} : { ...template };
+    for (const { key, read, finish, dropsEmpty, keepsUnset } of steps) {
+      const value = finish === undefined ? read(source) : finish(read(source) as never);
+      if (value !== undefined && !(dropsEmpty && isEmpty(value as Json))) row[key] = value;
+      else if (keepsUnset) row[key] = undefined;
+    }
+    return row as Row;
+  };
+}
+
+/**
+ * Reads parsed JSON. A missing field is zero. A field may also be in snake_case, which counts if
+ * the other spelling is zero. A value of a wrong type is kept: check the input or the result.
+ */
+export function jsonReader<Row>(struct: RecordShape<Row>): (json: object) => Row {
+  return recordReader(struct, (shape, name) => {
+    const [read, alias] = [valueReader(shape), snakeCase(name)];
+    return (json: object) => {
+      const value = (json as JsonObject)[name] ?? null;
+      return read(value || ((json as JsonObject)[alias] ?? value));
+    };
+  });
+}
+
+function valueReader(shape: Shape): (value: Json) => unknown {
+  const read = presentReader(shape);
+  if (shape.isOptional || shape.isSparse) return (value) => (value === null ? undefined : read(value));
+  const zero = shape.kind === "list" ? [] : shape.kind === "map" ? {} : shape.kind === "duration" ? "" : zeroOf(shape);
+  return (value) => read(value ?? zero);
+}
+
+function presentReader(shape: Shape): (value: Json) => unknown {
+  if (shape.kind === "struct") {
+    const read = jsonReader(shape);
+    return (value) => (isObject(value) ? read(value) : value);
+  }
+  if (shape.kind !== "list" && shape.kind !== "map") return (value) => (typeof value === "bigint" ? Number(value) : value);
+  const read = valueReader(shape.of);
+  if (shape.kind === "list") return (value) => (Array.isArray(value) ? value.filter((item) => item !== null).map(read) : value);
+  return (value) =>
+    isObject(value) ? Object.fromEntries(Object.entries(value).map(([key, item]) => [key, read(item) ?? null])) : value;
+}

@@ -1,0 +1,36 @@
+/** Derives the {@link GoType} that checks a request body from the table of its record. */
+import { proxyShape } from "../../../core/connect/proxy-shape.ts";
+import { laterUpstream } from "../../../core/config/definitions/later-fields.ts";
+import * as go from "../../../core/go/json-decode.ts";
+import { type Shape, type StructShape, snakeCase } from "../../../core/schema/schema.ts";
+import { mapFields } from "../../../core/schema/table.ts";
+
+/** Types for kinds of scalars. A kind without one takes any value, as durations do. */
+type Scalars = Partial<Record<Shape["kind"], go.GoType>>;
+const defaultScalars: Scalars = { string: go.string, bool: go.bool, int: go.int, uint: go.uint64 };
+
+export function goFields(struct: StructShape, scalars: Scalars = {}): go.GoFields {
+  return mapFields(struct, (shape, name) => goType(shape, name, scalars));
+}
+
+/** Adds the snake_case spelling of each field, as a field of its own. */
+export function inBothCases(fields: go.GoFields, except: readonly string[] = []): go.GoFields {
+  const spelled = Object.entries(fields).filter(([name]) => snakeCase(name).includes("_") && !except.includes(name));
+  return { ...fields, ...Object.fromEntries(spelled.map(([name, type]) => [snakeCase(name), type])) };
+}
+
+/** A struct without a `goName` is a part of a proxy, and errors call it by its field's `name`. */
+function goType(shape: Shape, name: string, scalars: Scalars): go.GoType {
+  if (shape.kind === "map") return go.map(goType(shape.of, name, scalars));
+  if (shape.kind === "list") {
+    const item = goType(shape.of, name.slice(0, -1), scalars);
+    return shape.of.kind === "struct" && !shape.of.goName
+      ? go.slice(go.pointer(go.custom(item)), `structs.${name}`)
+      : go.slice(item);
+  }
+  if (shape.kind !== "struct") return scalars[shape.kind] ?? defaultScalars[shape.kind] ?? go.any;
+  if (shape.goName) return go.struct(shape.goName, goFields(shape, scalars));
+  return go.struct(`structs.${name}`, inBothCases(goFields(shape, scalars)), name === "Upstream" ? laterUpstream : {});
+}
+
+export const proxyType = go.custom(goType(proxyShape, "ConnectProxyConfig", { int: go.safeInt }));

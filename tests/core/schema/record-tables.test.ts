@@ -1,0 +1,148 @@
+import { serviceFields } from "../../../core/agent/local/definition.ts";
+import { checkFile, readCheckFile, readServiceFile, serviceFile } from "../../../core/agent/local/file-formats.ts";
+import { Catalog } from "../../../core/catalog/catalog.ts";
+import { sameService } from "../../../core/catalog/model/equal.ts";
+import { recordFromJson } from "../../../core/catalog/model/record-json.ts";
+import {
+  checkTable,
+  localityTable,
+  nodeTable,
+  serviceFieldsTable,
+  serviceTable,
+  sessionTable,
+} from "../../../core/catalog/model/record-tables.ts";
+import type { ServiceFields } from "../../../core/catalog/model/records.ts";
+import { Fields } from "../../../core/codec/fields.ts";
+import { decode, encode } from "../../../core/codec/msgpack.ts";
+import { checkDefinitionTable, serviceDefinitionTable } from "../../../core/config/definitions/tables.ts";
+import {
+  decodeCheckedInstance,
+  decodeInstance,
+  decodeSession,
+  encodeCheckedInstance,
+  encodeInstance,
+  encodeSession,
+} from "../../../core/endpoints/wire/records.ts";
+import type { Struct } from "../../../core/endpoints/wire/values.ts";
+import { readJson } from "../../../core/go/json.ts";
+import { jsonReader } from "../../../core/schema/read.ts";
+import { type Shape, text } from "../../../core/schema/schema.ts";
+import { field, keysOf, mapFields, type RecordShape, table, variant, without } from "../../../core/schema/table.ts";
+import { invalidProperty } from "../../../core/schema/validate.ts";
+import { utf8 } from "../../../core/types/bytes.ts";
+import { registrationBody } from "../../../plugins/cli/service-registration.ts";
+import { serviceHealth } from "../../../plugins/grpc/messages.ts";
+import { decodeMessage, encodeMessage } from "../../../plugins/grpc/protobuf.ts";
+import { parseServiceRegistration } from "../../../plugins/http/registration/parse.ts";
+import { contentHash } from "../../../plugins/http/routes/content-hash.ts";
+import { agentServiceJson, checkedInstanceJson } from "../../../plugins/http/shapes.ts";
+import { watchShapes } from "../../../plugins/watches/shapes.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+
+/** JSON in which every field is set, so that a new field of a table is tested without a change. */
+function filledJson(shape: Shape, name: string): unknown {
+  if (shape.kind === "struct") return mapFields(shape, filledJson);
+  if (shape.kind === "list") return [filledJson(shape.of, name)];
+  if (shape.kind === "map") return { key: filledJson(shape.of, name) };
+  if (shape.kind === "string" || shape.kind === "any") return shape.choices?.[0] ?? name;
+  return shape.kind === "bool" ? true : shape.kind === "duration" ? `${name.length}s` : name.length;
+}
+
+const filled = <Row>(shape: RecordShape<Row>): Row => jsonReader(shape)(mapFields(shape, filledJson));
+const received = (struct: Struct) => new Fields(decode(encode(struct)));
+
+const [node, check, fields] = [filled(nodeTable), filled(checkTable), filled(serviceFieldsTable)];
+const service = { ...filled(serviceTable), node: node.node };
+const instance = { node, service, checks: [check] };
+const reply = JSON.parse(checkedInstanceJson(instance));
+const definition = { ...filled(serviceDefinitionTable), checks: [], sidecar: undefined };
+
+describe("record tables", () => {
+  it("table() does not compile without a column for an optional property", () => {
+    // @ts-expect-error: `zone` has no column.
+    const incomplete = table<{ region: string; zone?: string }>("Locality", { region: field("Region", text) });
+    assert.deepEqual(keysOf(incomplete), ["region"]);
+  });
+
+  it("variant() throws for an unknown field, and for an order without a place for new fields", () => {
+    assert.throws(() => variant(localityTable, { Zome: null }), /Zome/);
+    assert.throws(() => variant(localityTable, {}, "Zone Region"), /new fields/);
+  });
+
+  it("msgpack keeps every field of a node, a service, a check and a session", () => {
+    assert.deepEqual(decodeCheckedInstance(received(encodeCheckedInstance(instance))), instance);
+    assert.deepEqual(decodeInstance(received(encodeInstance(instance))).service, service);
+    assert.deepEqual(decodeSession(received(encodeSession(filled(sessionTable)))), filled(sessionTable));
+  });
+
+  it("the protobuf messages have a number for every field except Proxy.MutualTLSMode", () => {
+    const bytes = encodeMessage(serviceHealth, { CheckServiceNode: encodeCheckedInstance(instance) });
+    const decoded = decodeCheckedInstance(decodeMessage(serviceHealth, bytes).fields("CheckServiceNode"));
+    assert.deepEqual(decoded, { ...instance, service: { ...service, proxy: without(service.proxy ?? {}, "MutualTLSMode") } });
+  });
+
+  it("a registration in the catalog stores every field of its node, service and check", () => {
+    const catalog = new Catalog();
+    const plain = { ...fields, kind: "", socketPath: "/run/a.sock" };
+    const own = { ...check, serviceId: plain.id, serviceName: plain.service, serviceTags: plain.tags };
+    const host = { ...node, id: "11111111-1111-1111-1111-111111111111" };
+    catalog.apply(7, {
+      ...host,
+      kind: "register",
+      nodeMeta: node.meta,
+      skipNodeUpdate: false,
+      service: plain,
+      checks: [own],
+      now: 5,
+    });
+    const indexes = { createIndex: 7, modifyIndex: 7 };
+    assert.deepEqual(catalog.evaluate<"nodeInfo">({ kind: "nodeInfo", node: node.node }).answer, {
+      node: { ...host, ...indexes },
+      services: [{ ...plain, node: node.node, ...indexes }],
+      checks: [{ ...own, since: 5, ...indexes }],
+    });
+  });
+
+  it("recordFromJson reads every field of an HTTP reply, and throws for a wrong type", () => {
+    assert.deepEqual(recordFromJson.node(reply.Node), node);
+    assert.deepEqual(recordFromJson.service(reply.Service), fields);
+    assert.deepEqual(
+      recordFromJson.check(reply.Checks[0]),
+      without(check, "node", "serviceName", "serviceTags", "createIndex", "modifyIndex"),
+    );
+    assert.throws(() => recordFromJson.service({ ...reply.Service, Port: "80" }), /port/);
+  });
+
+  it("a watch passes on SocketPath and every other field of a service and its node", () => {
+    const Checks = [without(reply.Checks[0], "Interval", "Timeout")];
+    assert.equal(reply.Service.SocketPath, "SocketPath");
+    assert.deepEqual(watchShapes.instances([reply]), [{ Node: reply.Node, Service: without(reply.Service, "PeerName"), Checks }]);
+    const local = JSON.parse(agentServiceJson(fields));
+    assert.deepEqual(watchShapes.service(local), local);
+  });
+
+  it("sameService, contentHash and the snapshot check each notice every field of a service", () => {
+    const empty: ServiceFields = recordFromJson.service({});
+    assert.equal(invalidProperty(serviceTable, service), undefined);
+    for (const key of keysOf(serviceFieldsTable)) {
+      assert.equal(sameService(fields, { ...fields, [key]: empty[key] }), false, key);
+      assert.notEqual(contentHash({ ...fields, [key]: empty[key] }), contentHash(fields), key);
+      assert.equal(invalidProperty(serviceTable, { ...service, [key]: null }), key);
+    }
+  });
+
+  it("the CLI's registration body carries every field of a service and of its check", () => {
+    const given = { ...definition, checks: [{ ...filled(checkDefinitionTable), serviceId: "", token: "" }] };
+    assert.deepEqual(parseServiceRegistration(readJson(utf8(JSON.stringify(registrationBody(given))))), given);
+  });
+
+  it("serviceFields copies every field of a definition to its record, but not the token", () => {
+    assert.deepEqual(serviceFields(definition), { ...fields, service: definition.name });
+  });
+
+  it("the agent's files keep every field of a definition except a check's first status", () => {
+    assert.deepEqual(readServiceFile(serviceFile(definition)).item, definition);
+    const given = { ...filled(checkDefinitionTable), id: check.checkId };
+    assert.deepEqual(readCheckFile(checkFile(given, check)).item, { ...given, status: "" });
+  });
+});
