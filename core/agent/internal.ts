@@ -32,6 +32,7 @@ export {
 } from "../endpoints/wire/values.ts";
 
 // The catalog: keys, watches and filter expressions.
+export { withJitter } from "../time/waiters.ts";
 export { readKey } from "../api/read-key.ts";
 export { Catalog } from "../catalog/catalog.ts";
 export type { RecordShape } from "../schema/table.ts";

@@ -56,16 +56,6 @@ export class AgentStore implements StoreApi {
     return this.#store.read(query, this.#withToken(options));
   }
 
-  readNow<Kind extends QueryKind>(
-    query: QueryOf<Kind>,
-    consistency: Consistency,
-    token?: string,
-  ): { readonly meta: ReadMeta; readonly answer: Answers[Kind] } | undefined {
-    const found = this.#isUnlimited() ? this.#store.readNow(query, consistency, this.#orDefault(token)) : undefined;
-    if (found !== undefined) this.#calls.add(1);
-    return found;
-  }
-
   /** Not `async`, like {@link write}, because that would cost each request three more promises. */
   readShared<Kind extends QueryKind, Rendered extends object>(
     request: SharedRead<Kind, Rendered>,
@@ -107,7 +97,7 @@ export class AgentStore implements StoreApi {
   }
 
   /**
-   * Under a limit, `readNow` and `sharedNow` return nothing, so that each request is counted once,
+   * Under a limit, `sharedNow` returns nothing, so that each request is counted once,
    * by the slower methods.
    */
   #isUnlimited(): boolean {

@@ -81,17 +81,6 @@ export interface StoreApi {
   ): Promise<{ readonly meta: ReadMeta; readonly answer: Answers[Kind] }>;
 
   /**
-   * Evaluates a query at once if this agent can answer by itself: as a leader with a valid lease,
-   * or as any server if the read is `stale`. Otherwise, and for long answers, returns undefined,
-   * and the caller must use `read`.
-   */
-  readNow<Kind extends QueryKind>(
-    query: QueryOf<Kind>,
-    consistency: Consistency,
-    token?: string,
-  ): { readonly meta: ReadMeta; readonly answer: Answers[Kind] } | undefined;
-
-  /**
    * Reads and renders once for many callers. All callers with the same `key` (read-key.ts) and
    * the same permissions get the same `Rendered`, which is made once per change. If `blocking` asks
    * for it, the read waits. All waiting reads of one key cost one evaluation per change, and each
@@ -140,6 +129,11 @@ export interface SharedRead<Kind extends QueryKind, Rendered extends object> {
    * that it knew, within the limits of `dns_config`. If it has none, the read fails at once.
    */
   readonly servesStale?: true;
+  /**
+   * Whether a result says that a name does not exist. A server caches only a few of these, so that
+   * invented names do not evict other results.
+   */
+  readonly isNegative?: (rendered: object) => boolean;
   /** Only the ACL store sets this. */
   readonly view?: CatalogView | undefined;
   readonly render: (answer: Answers[Kind], meta: ReadMeta) => Rendered;

@@ -28,7 +28,9 @@ export interface Http2ServeOptions {
 }
 
 export interface Http2Session {
-  /** Resolves when the connection has ended: with the reason, if the peer broke a rule or gave one. */
+  /**
+   * Resolves when the connection has ended: with the reason, if the peer broke a rule or gave one.
+   */
   readonly closed: Promise<Error | undefined>;
   /** Accepts no further streams, and ends the connection after the last one. */
   close(): void;

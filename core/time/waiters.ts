@@ -2,7 +2,7 @@
  * Keeps many waiting callers. Each waits for an answer about an entry until the answer arrives, its
  * deadline passes, or it is cancelled, whichever comes first.
  *
- *   add(entry, terms) ──► promise ◄── free(waiter), then waiter.resolve(answer)
+ *   add(entry, terms) ──► promise ◄── resolve(waiter, result)
  *        │                        ◄── rejectAll(entry, error)
  *        │                        ◄── terms.cancel
  *        └─ the waiter is in entry.waiters and in the heap of deadlines: always in both or in neither
@@ -11,56 +11,69 @@
  * has passed.
  */
 import type { Clock } from "../ports/clock.ts";
+import { randomBetween, type Random } from "../ports/random.ts";
 import { type Cancel, cancelledError } from "../types/cancel.ts";
 import { AgentError } from "../types/errors.ts";
-import type { Millis } from "../types/ids.ts";
+import type { LogIndex, Millis } from "../types/ids.ts";
 import { type Deadline, Deadlines } from "./deadlines.ts";
+import { Turns } from "./turns.ts";
 
 /**
  * How many callers may wait at the same time by default. Each of them needs a few hundred bytes.
  */
 const waitersMaxDefault = 200_000;
 
+/** Consul adds up to this share of a wait at random, so that clients do not all return at once. */
+const jitterShare = 1 / 16;
+
+export const jitterMax = (wait: Millis): Millis => wait * jitterShare;
+/** Prolongs the wait of a blocking query at random. */
+export const withJitter = (random: Random, wait: Millis): Millis => wait + randomBetween(random, 0, jitterMax(wait));
+
 export interface WaitOptions {
+  /** The caller waits for a higher index. With 0, it takes any result. */
+  readonly minIndex: LogIndex;
   /** On the monotonic clock. */
   readonly deadline: Millis;
   readonly cancel: Cancel | undefined;
 }
 
-export interface Waiter<Entry, Wanted extends WaitOptions, Answer> extends Deadline {
+export interface Waiter<Entry, Wanted extends WaitOptions, Result> extends Deadline {
   readonly entry: Entry;
   readonly terms: Wanted;
-  readonly resolve: (answer: Answer | Promise<Answer>) => void;
+  readonly resolve: (answer: Result | Promise<Result>) => void;
   readonly reject: (error: unknown) => void;
   readonly onAbort: () => void;
 }
 
 /** An entry that callers can wait for. */
-export interface Awaited<Entry, Wanted extends WaitOptions, Answer> {
-  readonly waiters: Set<Waiter<Entry, Wanted, Answer>>;
+export interface Awaited<Entry, Wanted extends WaitOptions, Result> {
+  readonly waiters: Set<Waiter<Entry, Wanted, Result>>;
 }
 
-export interface WaitersOptions<Entry> {
+export interface WaitersOptions<Entry, Wanted extends WaitOptions, Result> {
   readonly clock: Clock;
   /** Default: 200,000. */
   readonly waitersMax?: number | undefined;
-  /**
-   * Called when a deadline has passed. Must free waiters that {@link Waiters.late} returns. If it
-   * leaves some, it is called again soon.
-   */
-  readonly onDue: (now: Millis) => void;
+  /** Called with a waiter whose deadline has passed. Must free it, and may free others. */
+  readonly onDue: (waiter: Waiter<Entry, Wanted, Result>, now: Millis) => void;
   /** Called after a waiter was cancelled. It may have been the last one of this entry. */
   readonly onCancelled: (entry: Entry) => void;
 }
 
-export class Waiters<Entry extends Awaited<Entry, Wanted, Answer>, Wanted extends WaitOptions, Answer> {
+export class Waiters<Entry extends Awaited<Entry, Wanted, Result>, Wanted extends WaitOptions, Result> {
   readonly #max: number;
-  readonly #deadlines: Deadlines<Waiter<Entry, Wanted, Answer>>;
+  readonly #deadlines: Deadlines<Waiter<Entry, Wanted, Result>>;
   readonly #onCancelled: (entry: Entry) => void;
 
-  constructor({ clock, waitersMax = waitersMaxDefault, onDue, onCancelled }: WaitersOptions<Entry>) {
+  constructor({ clock, waitersMax = waitersMaxDefault, onDue, onCancelled }: WaitersOptions<Entry, Wanted, Result>) {
     this.#max = waitersMax;
-    this.#deadlines = new Deadlines(clock, onDue);
+    this.#deadlines = new Deadlines(clock, (now) => {
+      // Thousands may be due together if this process was paused.
+      const turns = new Turns(clock);
+      for (let due = this.#deadlines.late(now); due !== undefined && !turns.over; due = this.#deadlines.late(now))
+        onDue(due, now);
+    });
     this.#onCancelled = onCancelled;
   }
 
@@ -79,7 +92,7 @@ export class Waiters<Entry extends Awaited<Entry, Wanted, Answer>, Wanted extend
    * Waits for an answer. The caller must have checked {@link refusal} before. Rejects with
    * `cancelled`, or with an error of the owner's.
    */
-  add(entry: Entry, terms: Wanted): Promise<Answer> {
+  add(entry: Entry, terms: Wanted): Promise<Result> {
     return new Promise((resolve, reject) => {
       const onAbort = (): void => {
         this.free(waiter);
@@ -94,10 +107,15 @@ export class Waiters<Entry extends Awaited<Entry, Wanted, Answer>, Wanted extend
   }
 
   /** Removes a waiter. The caller must then resolve or reject it. */
-  free(waiter: Waiter<Entry, Wanted, Answer>): void {
+  free(waiter: Waiter<Entry, Wanted, Result>): void {
     waiter.entry.waiters.delete(waiter);
     this.#deadlines.remove(waiter);
     waiter.terms.cancel?.removeEventListener("abort", waiter.onAbort);
+  }
+
+  resolve(waiter: Waiter<Entry, Wanted, Result>, result: Result | Promise<Result>): void {
+    this.free(waiter);
+    waiter.resolve(result);
   }
 
   rejectAll(entry: Entry, error: unknown): void {
@@ -107,9 +125,9 @@ export class Waiters<Entry extends Awaited<Entry, Wanted, Answer>, Wanted extend
     }
   }
 
-  /** Returns the waiter with the earliest deadline, if that deadline has passed at `now`. */
-  late(now: Millis): Waiter<Entry, Wanted, Answer> | undefined {
-    return this.#deadlines.late(now);
+  /** The waiters that a result with `index` wakes. A restore may lower indexes, so it wakes all. */
+  wokenBy(entry: Entry, index: LogIndex, isRestored = false): Waiter<Entry, Wanted, Result>[] {
+    return [...entry.waiters].filter(({ terms }) => isRestored || terms.minIndex <= 0 || terms.minIndex < index);
   }
 
   /** Cancels the timer. */

@@ -8,16 +8,16 @@
  */
 import { unknownToken } from "../../core/acl/denial.ts";
 import { type Executed, type Execution, executionKey, type QueryExecutor } from "../../core/api/prepared-queries.ts";
-import type { Answers, QueryKind, QueryOf } from "../../core/catalog/model/queries.ts";
+import { type Answers, answerOf, type ItemOf, type QueryKind, type QueryOf } from "../../core/catalog/model/queries.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { NodeRecord } from "../../core/catalog/model/records.ts";
 import { sizeOf } from "../../core/catalog/model/size.ts";
 import { stalenessOf } from "../../core/api/cache.ts";
-import { type Consistency, type Shared, viewStalenessMax } from "../../core/api/store.ts";
+import { type Consistency, type Shared, type SharedRead, viewStalenessMax } from "../../core/api/store.ts";
 import type { Clock, Counter, Logger, Metrics } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { hasErrorCode, messageOf } from "../../core/types/errors.ts";
-import type { Steps } from "../../core/types/steps.ts";
+import { collected, type Steps } from "../../core/types/steps.ts";
 import { type MaybePromise, then } from "./maybe-promise.ts";
 import { encodedMeta, ServiceView } from "./instances.ts";
 import type { ServiceTarget } from "./names.ts";
@@ -60,13 +60,15 @@ interface Read<Kind extends QueryKind, View> {
   readonly query: QueryOf<Kind>;
   readonly datacenter: string;
   readonly make: (answer: Answers[Kind]) => View;
+  /** Whether the name does not exist. */
+  readonly isNegative?: (records: View) => boolean;
   readonly freshness: Freshness;
 }
 
+type Mutable<Fields> = { -readonly [Name in keyof Fields]: Fields[Name] };
+
 /** The approximate memory of a shared view without its records. */
 const viewBytes = 1024;
-/** How many shared views may be under construction at the same time. */
-const fillingMax = 1000;
 /**
  * In milliseconds. An answer from a server that last heard from the leader longer ago counts as
  * stale in the metrics.
@@ -82,9 +84,6 @@ const literalDot = /\\\.|\[\.\]/;
 export class CatalogReads {
   readonly #options: CatalogReadsOptions;
   readonly #staleQueries: Counter;
-  readonly #filling = new Set<string>();
-  /** The store answers with the same long list until the catalog changes, so its view is kept. */
-  readonly #ofList = new WeakMap<Answers["checkedInstances"], ServiceView>();
   readonly #noInstances: ServiceView;
 
   constructor(options: CatalogReadsOptions) {
@@ -105,15 +104,11 @@ export class CatalogReads {
     let query: QueryOf<"checkedInstances"> = { kind: "checkedInstances", service, passingOnly: onlyPassing };
     if (tag !== "") query = { ...query, tags: [tag] };
     if (through !== undefined) query = { ...query, through };
-    const make = (instances: Answers["checkedInstances"]): ServiceView => {
-      if (instances.length === 0) return this.#noInstances;
-      const view = this.#ofList.get(instances) ?? new ServiceView(instances.filter(isHealthy), this.#options.clock);
-      this.#ofList.set(instances, view);
-      return view;
-    };
+    const make = (instances: Answers["checkedInstances"]): ServiceView =>
+      instances.length === 0 ? this.#noInstances : new ServiceView(instances.filter(isHealthy), this.#options.clock);
     const key = `dns ${through ?? "service"} ${onlyPassing} ${tag.length} ${tag}${service}`;
-    const read = { key, query, datacenter: target.datacenter, make, freshness };
-    const view = this.#view(read, (instances) => instances.some(isHealthy), settings);
+    const isNegative = (records: ServiceView) => records === this.#noInstances;
+    const view = this.#read({ key, query, datacenter: target.datacenter, make, isNegative, freshness }, settings);
     if (through === undefined || !(view instanceof Promise)) return view;
     // These lists are denied without `service:read`. SERVFAIL would make resolvers ask again.
     return view.catch((error: unknown) => {
@@ -125,21 +120,24 @@ export class CatalogReads {
 
   nodeView(name: string, datacenter: string, settings: Settings, freshness: Freshness): MaybePromise<NodeView> {
     const query: QueryOf<"nodeServices"> = { kind: "nodeServices", node: name };
-    const read = { key: `dns node ${name}`, query, datacenter, make: nodeViewOf, freshness };
-    return this.#view(read, (found) => found !== undefined, settings);
+    const isNegative = ({ node }: NodeView) => node === undefined;
+    return this.#read({ key: `dns node ${name}`, query, datacenter, make: nodeViewOf, isNegative, freshness }, settings);
   }
 
   addressView(address: string, settings: Settings, freshness: Freshness): MaybePromise<AddressView> {
     const query: QueryOf<"byAddress"> = { kind: "byAddress", address };
-    const read = { key: `dns address ${address}`, query, datacenter: "", make: addressViewOf, freshness };
-    return this.#view(read, ({ nodes, services }) => nodes.length > 0 || services.length > 0, settings);
+    const isNegative = ({ prefix }: AddressView) => prefix === undefined;
+    return this.#read(
+      { key: `dns address ${address}`, query, datacenter: "", make: addressViewOf, isNegative, freshness },
+      settings,
+    );
   }
 
   /** At least one node of each domain. All questions share this read, whatever their names. */
   dottedNodes(datacenter: string, settings: Settings, freshness: Freshness): MaybePromise<DottedNames> {
     const query: QueryOf<"nodes"> = { kind: "nodes", filter: '"." in Node', onePerDomain: true };
     const make = (nodes: Answers["nodes"]) => dottedNamesOf(nodes.map(({ node }) => node));
-    return this.#view({ key: "dns dotted nodes", query, datacenter, make, freshness }, () => true, settings);
+    return this.#read({ key: "dns dotted nodes", query, datacenter, make, freshness }, settings);
   }
 
   dottedQueries(datacenter: string, settings: Settings, freshness: Freshness): MaybePromise<DottedNames> {
@@ -150,7 +148,7 @@ export class CatalogReads {
         ({ name, template }) => template.type !== "" && (name.includes(".") || literalDot.test(template.regexp)),
       ),
     });
-    return this.#view({ key: "dns dotted queries", query, datacenter, make, freshness }, () => true, settings);
+    return this.#read({ key: "dns dotted queries", query, datacenter, make, freshness }, settings);
   }
 
   /** True also if no server tells, because a resolver would keep a wrong NXDOMAIN. */
@@ -198,129 +196,42 @@ export class CatalogReads {
     return value;
   }
 
-  /** Chooses the source of a view. `exists` tells whether an answer has found the name. */
-  #view<Kind extends QueryKind, View extends object>(
-    read: Read<Kind, View>,
-    exists: (answer: Answers[Kind]) => boolean,
-    settings: Settings,
-  ): MaybePromise<View> {
-    const { query, datacenter, make } = read;
-    const { server, dns } = settings.config;
-    if (query.kind !== "byAddress" && usesCache(datacenter, settings)) return this.#cachedView(read, settings);
-    if (!server && dns.allowStale) return this.#clientView(read, settings);
-    if (isOwn(datacenter, settings)) return this.#ownView(read, exists, settings);
-    return this.#readLater(query, datacenter, consistencyOf(settings), settings).then(make);
-  }
-
-  /** The view that the agent shares under `key`, if it is fresh. */
-  #sharedNow<View extends object>(key: string, settings: Settings, freshness: Freshness): View | undefined {
+  /** Reads from the store or the agent cache, and from the leader if that result is too stale. */
+  #read<Kind extends QueryKind, Records extends object>(read: Read<Kind, Records>, settings: Settings): MaybePromise<Records> {
     const { store, cache } = this.#options.agent;
-    const { useCache, maxStale } = settings.config.dns;
-    const shared = useCache
-      ? cache.sharedNow<View>(key, this.#token)
-      : store.sharedNow<View>(key, consistencyOf(settings), this.#token);
-    const isUsable = shared !== undefined && stalenessOf(shared) <= maxStale && !isPastMaxAge(shared, settings);
-    return isUsable ? noted(shared, settings, freshness) : undefined;
-  }
-
-  /**
-   * Lets a client agent keep a materialized view for the next questions, and answer from its last
-   * state if no server does.
-   */
-  #clientView<Kind extends QueryKind, View extends object>(read: Read<Kind, View>, settings: Settings): MaybePromise<View> {
     const { query, make, freshness } = read;
-    const { maxStale, serveStaleMaxAge } = settings.config.dns;
+    const { server, dns } = settings.config;
     const datacenter = isOwn(read.datacenter, settings) ? "" : read.datacenter;
-    const [keepsView, servesStale] = [maxStale >= viewStalenessMax, serveStaleMaxAge > 0];
-    // The usual case builds no further key.
-    const key =
-      datacenter === "" && keepsView && servesStale ? read.key : JSON.stringify([read.key, datacenter, keepsView, servesStale]);
-    const shared = this.#sharedNow<View>(key, settings, freshness);
-    if (shared !== undefined) return shared;
-    const options = { consistency: "stale", datacenter, token: this.#token } as const;
-    return this.#options.agent.store
-      .readShared({ key, query, options, render: make, ...(keepsView && { keepsView }), ...(servesStale && { servesStale }) })
-      .then(async (found) =>
-        this.#tooStale(found.meta.lastContact, settings)
-          ? make(await this.#readLater(query, datacenter, "default", settings))
-          : noted(found, settings, freshness),
-      );
-  }
-
-  /** Returns the view from the agent's cache, or from the leader if that is beyond `max_stale`. */
-  #cachedView<Kind extends QueryKind, View extends object>(
-    { key: localKey, query, datacenter, make, freshness }: Read<Kind, View>,
-    settings: Settings,
-  ): MaybePromise<View> {
-    const options = { consistency: consistencyOf(settings), datacenter, token: this.#token };
-    const key = `dns ${options.consistency} ${datacenter.length} ${datacenter}${localKey}`;
-    const shared = this.#sharedNow<View>(key, settings, freshness);
-    if (shared !== undefined) return shared;
-    const sized = (answer: Answers[Kind], bytes: number) => Object.assign(make(answer), { bytes });
-    const render = (answer: Answers[Kind]) => sized(answer, sizeOf(answer));
-    function* renderLong(items: Iterable<unknown>): Steps<View & { readonly bytes: number }> {
-      const { list, bytes } = yield* measured(items);
-      return sized((query.kind === "nodeServices" ? list[0] : list) as Answers[Kind], bytes);
-    }
-    return this.#options.agent.cache
-      .readShared({ key, query, options, render, renderLong })
-      .then(async (found) =>
-        this.#tooStale(stalenessOf(found), settings) || isPastMaxAge(found, settings)
-          ? make(await this.#readLater(query, datacenter, "default", settings))
-          : noted(found, settings, freshness),
-      );
-  }
-
-  /**
-   * Returns the shared view if it is fresh. Otherwise reads the catalog, and shares the view if the
-   * name `exists`. Views of unknown names are not shared, because anyone could fill the memory with
-   * them.
-   */
-  #ownView<Kind extends QueryKind, View extends object>(
-    { key, query, make, freshness }: Read<Kind, View>,
-    exists: (answer: Answers[Kind]) => boolean,
-    settings: Settings,
-  ): MaybePromise<View> {
+    const hasCatalog = server && datacenter === "";
+    const usesCache = dns.useCache && !hasCatalog && query.kind !== "byAddress";
+    const keepsView = !server && dns.allowStale && dns.maxStale >= viewStalenessMax;
+    const servesStale = !server && dns.allowStale && dns.serveStaleMaxAge > 0;
     const consistency = consistencyOf(settings);
-    const shared = this.#sharedNow<View>(key, settings, freshness);
-    if (shared !== undefined) return shared;
-    const now = this.#options.agent.store.readNow(query, consistency, this.#token);
-    // An agent that has to ask a server does not share the view: it could not tell how long the
-    // view stays fresh. A server keeps long answers itself.
-    if (now === undefined || this.#tooStale(now.meta.lastContact, settings))
-      return this.#readLater(query, "", consistency, settings).then(make);
-    if (exists(now.answer)) this.#share(key, query, consistency, make);
-    return make(now.answer);
-  }
+    const token = this.#token;
+    // Requests with different options need different keys. The usual cases build no further key.
+    const isUsual = hasCatalog || (datacenter === "" && keepsView && servesStale && !usesCache);
+    const key = isUsual
+      ? read.key
+      : `dns ${consistency} ${usesCache ? "cached" : [keepsView, servesStale]} ${datacenter.length} ${datacenter}${read.key}`;
+    const hit = usesCache ? cache.sharedNow<Records>(key, token) : store.sharedNow<Records>(key, consistency, token);
+    if (hit !== undefined && stalenessOf(hit) <= dns.maxStale && !isPastMaxAge(hit, settings))
+      return noted(hit, settings, freshness);
 
-  #share<Kind extends QueryKind>(
-    key: string,
-    query: QueryOf<Kind>,
-    consistency: Consistency,
-    render: (answer: Answers[Kind]) => object,
-  ): void {
-    if (this.#filling.has(key) || this.#filling.size >= fillingMax) return;
-    this.#filling.add(key);
-    // The current answer does not wait for this. If it fails, the next question reads the catalog
-    // again.
-    this.#options.agent.store
-      .readShared({ key, query, options: { consistency, token: this.#token }, render })
-      .catch((error: unknown) =>
-        this.#options.logger.log("debug", "could not keep what a name stands for", { error: messageOf(error) }),
-      )
-      .finally(() => this.#filling.delete(key));
-  }
-
-  async #readLater<Kind extends QueryKind>(
-    query: QueryOf<Kind>,
-    datacenter: string,
-    consistency: Consistency,
-    settings: Settings,
-  ): Promise<Answers[Kind]> {
-    const { store } = this.#options.agent;
-    const first = await store.read(query, { consistency, datacenter, token: this.#token });
-    if (consistency !== "stale" || !this.#tooStale(first.meta.lastContact, settings)) return first.answer;
-    return (await store.read(query, { consistency: "default", datacenter, token: this.#token })).answer;
+    const options = { consistency, datacenter, token };
+    const request: Mutable<SharedRead<Kind, Records>> = { key, query, options, render: make };
+    if (read.isNegative !== undefined) request.isNegative = read.isNegative as (records: object) => boolean;
+    if (keepsView) request.keepsView = true;
+    if (servesStale) request.servesStale = true;
+    // A node's records do not contain its services, so they never take long.
+    if (hasCatalog && query.kind !== "nodeServices") request.renderLong = (items) => fromItems(read, items);
+    const pending: Promise<Shared<Records>> = usesCache
+      ? cache.readShared({ key, query, options, ...sizedEncoders(read) })
+      : store.readShared(request);
+    return pending.then((found) =>
+      this.#tooStale(stalenessOf(found), settings) || isPastMaxAge(found, settings)
+        ? store.read(query, { ...options, consistency: "default" }).then(({ answer }) => make(answer))
+        : noted(found, settings, freshness),
+    );
   }
 
   get #token(): string {
@@ -371,20 +282,25 @@ function consistencyOf(settings: Settings): Consistency {
   return settings.config.dns.allowStale ? "stale" : "default";
 }
 
-function* measured(items: Iterable<unknown>): Steps<{ readonly list: readonly unknown[]; readonly bytes: number }> {
-  const list: unknown[] = [];
-  let bytes = 0;
-  for (const item of items) {
-    if (item !== undefined) list.push(item);
-    bytes += sizeOf(item);
-    yield;
-  }
-  return { list, bytes };
+function* fromItems<Kind extends QueryKind, Records>({ make }: Read<Kind, Records>, items: Iterable<unknown>): Steps<Records> {
+  return make((yield* collected(items)) as unknown as Answers[Kind]);
 }
 
-/** A server has its own datacenter in memory already. */
-function usesCache(datacenter: string, settings: Settings): boolean {
-  return settings.config.dns.useCache && !(settings.config.server && isOwn(datacenter, settings));
+/** The agent cache holds the only copy of the rows, so their size counts for the records. */
+function sizedEncoders<Kind extends QueryKind, Records extends object>({ query, make }: Read<Kind, Records>) {
+  return {
+    render: (result: Answers[Kind]) => Object.assign(make(result), { bytes: sizeOf(result) }),
+    *renderLong(items: Iterable<ItemOf<Kind> | undefined>): Steps<Records & { readonly bytes: number }> {
+      const list: ItemOf<Kind>[] = [];
+      let bytes = 0;
+      for (const item of items) {
+        if (item !== undefined) list.push(item);
+        bytes += sizeOf(item);
+        yield;
+      }
+      return Object.assign(make(answerOf(query.kind as Kind, list)), { bytes });
+    },
+  };
 }
 
 /** Whether `datacenter` is this agent's own. "" also means the agent's own. */

@@ -17,6 +17,7 @@ import { type MaybePromise, then } from "./maybe-promise.ts";
 import { encodeTxt, nameFits } from "./message.ts";
 import { addressRecord, type DnsRecord, metaTexts, type Owner, recordTypes, wantsAddress } from "./records.ts";
 import type { Settings } from "./settings.ts";
+import { memoizeByRow } from "../../core/catalog/model/memoize-by-row.ts";
 
 export interface Entry {
   /** Entries with equal keys count as one answer. */
@@ -52,7 +53,12 @@ export interface Entries {
 /** Question types with the same kind get the same entries. */
 type EntryKind = "srv" | "a" | "aaaa" | "any" | "none";
 
+/** The approximate memory of the records of one instance. */
+const instanceBytes = 1024;
+
 export class ServiceView {
+  /** The memory that the store counts for these records. */
+  readonly bytes: number;
   readonly instances: readonly CheckedInstance[];
   readonly #clock: Clock;
   #settings: Settings | undefined;
@@ -63,6 +69,7 @@ export class ServiceView {
 
   constructor(instances: readonly CheckedInstance[], clock: Clock) {
     this.instances = instances;
+    this.bytes = instances.length * instanceBytes;
     this.#clock = clock;
   }
 
@@ -168,31 +175,26 @@ function entryKind(type: number): EntryKind {
 
 export function* makeEntries(instances: readonly CheckedInstance[], type: number, view: View): Steps<Entries> {
   const list: Entry[] = [];
-  const kept = keptEntries(type, view);
+  const encode = encoderFor(type, view);
   yield* visitAll(instances, (instance) => {
-    let entry = kept.get(instance);
-    if (entry === undefined) {
-      entry = entryOf(instance, type, view) ?? "none";
-      if (Object.isFrozen(instance)) kept.set(instance, entry);
-    }
-    if (entry !== "none") list.push(entry);
+    const entry = encode(instance);
+    if (entry !== undefined) list.push(entry);
   });
   return yield* entriesOf(list);
 }
 
-/** A materialized view, or the catalog, freezes the instances that it keeps until they change. */
-type KeptEntries = WeakMap<CheckedInstance, Entry | "none">;
-/** By all else on which an entry depends: the settings, and its kind, TTL and datacenter. */
-const keptBySettings = new WeakMap<Settings, BoundedMap<string, KeptEntries>>();
+type Encoder = (instance: CheckedInstance) => Entry | undefined;
+/** By all else on which an entry depends: the settings, and its type, TTL and datacenter. */
+const encoders = new WeakMap<Settings, BoundedMap<string, Encoder>>();
 const variantsMax = 64;
 
-function keptEntries(type: number, { settings, ttl, datacenter }: View): KeptEntries {
-  const variants = keptBySettings.get(settings) ?? new BoundedMap(variantsMax);
-  const key = `${entryKind(type)} ${ttl} ${datacenter}`;
-  const kept = variants.get(key) ?? new WeakMap();
-  variants.set(key, kept);
-  keptBySettings.set(settings, variants);
-  return kept;
+function encoderFor(type: number, view: View): Encoder {
+  const variants = encoders.get(view.settings) ?? new BoundedMap(variantsMax);
+  const key = `${type} ${view.ttl} ${view.datacenter}`;
+  const encode = variants.get(key) ?? memoizeByRow((instance: CheckedInstance) => entryOf(instance, type, view));
+  variants.set(key, encode);
+  encoders.set(view.settings, variants);
+  return encode;
 }
 
 function entryOf(instance: CheckedInstance, type: number, view: View): Entry | undefined {

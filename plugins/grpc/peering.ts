@@ -4,12 +4,12 @@
  */
 import {
   type AclApi,
-  below,
   type Caller,
   type Random,
   type ServerContext,
   waitOf,
   whilePermissionsLast,
+  withJitter,
 } from "../../core/agent/internal.ts";
 import {
   type AgentApi,
@@ -92,6 +92,5 @@ function waitFor(call: Call, { agent, random }: PeeringOptions): Millis {
   if (!/^\d+$/.test(minIndex) || asked.kind !== "duration")
     throw new AgentError("bad-request", { message: "min-query-index must be a number, and max-query-time a duration" });
   if (Number(minIndex) < index) return 0;
-  const wait = waitOf(agent.config, Math.max(asked.millis, 0));
-  return wait + below(random, Math.floor(wait / 16) + 1);
+  return withJitter(random, waitOf(agent.config, Math.max(asked.millis, 0)));
 }

@@ -6,7 +6,15 @@ import { runtimePath, scriptCommand } from "../setup/runtimes.mjs";
 import { plantedComment, unclearComments } from "./comments.mjs";
 import { longSubjects } from "./commits.mjs";
 import { read, sources } from "./sources.mjs";
-import { crowdedFolders, missingPaths, plantedDiagram, plantedMissingPath, wrongLayers } from "./structure.mjs";
+import {
+  crowdedFolders,
+  missingNames,
+  missingPaths,
+  plantedDiagram,
+  plantedMissingName,
+  plantedMissingPath,
+  wrongLayers,
+} from "./structure.mjs";
 import { foreignText, importsByPath, plantedForeignText, plantedPath } from "./text.mjs";
 import { plantedVersion, staleVersions, versionedFiles } from "./version.mjs";
 import { plantedWord, retiredWords } from "./words.mjs";
@@ -55,6 +63,10 @@ export const gates = {
     },
     "the core has few folders, each with few files": () => crowdedFolders(sources(["core"], /\.ts$/).map(({ file }) => file)),
     "ARCHITECTURE.md shows the real layers": () => search([read("ARCHITECTURE.md")], wrongLayers, plantedDiagram),
+    "every file that ARCHITECTURE.md names exists"() {
+      const files = program().map(({ file }) => file);
+      return search([read("ARCHITECTURE.md")], (document) => missingNames(document, files), plantedMissingName);
+    },
     "the version is that of package.json": () => search(versionedFiles(), staleVersions, plantedVersion),
     "short subjects of commits": longSubjects,
   },

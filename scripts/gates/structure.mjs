@@ -1,6 +1,6 @@
 // Rules for the layout of the program, and for the documents that describe it.
 import { existsSync } from "node:fs";
-import { dirname } from "node:path";
+import { basename, dirname } from "node:path";
 import { layers } from "../layers.cjs";
 
 const coreFoldersMax = 24;
@@ -36,6 +36,18 @@ export function wrongLayers({ file, text }) {
       .reverse(),
   );
   return describe([...shown]) === expected ? [] : [`${file}: the diagram of the layers must show\n${expected}`];
+}
+
+export const plantedMissingName = "See `gone.ts`.";
+
+/**
+ * Finds the files and folders that a document names, but that do not exist. A name without a folder
+ * must be that of a file at the root or among `files`.
+ */
+export function missingNames({ file, text }, files) {
+  const names = text.match(/[\w./-]+\.(?:tsx?|[cm]?js|jsonc?|md|sh)\b|(?<=`)(?!proconsul\/)[\w.-]+\/[\w./-]*(?=`)/g) ?? [];
+  const exists = (name) => existsSync(name) || (!name.includes("/") && files.some((path) => basename(path) === name));
+  return names.filter((name) => !exists(name)).map((name) => `${file}: there is no ${name}`);
 }
 
 export const plantedMissingPath = "// See core/gone/gone.ts.";

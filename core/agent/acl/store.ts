@@ -63,7 +63,6 @@ type Found<Kind extends QueryKind> = { readonly meta: ReadMeta; readonly answer:
 /** A server's own store, which asks for no token. */
 export interface OpenStore extends StoreApi, FreshCatalog {
   read<Kind extends QueryKind>(query: QueryOf<Kind>, options: ReadOptions, view?: CatalogView): Promise<Found<Kind>>;
-  viewNow<Kind extends QueryKind>(query: QueryOf<Kind>, consistency: Consistency, view?: CatalogView): Found<Kind> | undefined;
   meta(index: LogIndex): ReadMeta;
 }
 
@@ -101,13 +100,6 @@ export class AclStore implements StoreApi {
       unlessHidden(found.answer);
       return found;
     });
-  }
-
-  readNow<Kind extends QueryKind>(query: QueryOf<Kind>, consistency: Consistency, token?: string): Found<Kind> | undefined {
-    const caller = this.#resolver.resolveNow(secretOrAnonymous(token), consistency);
-    const terms = this.#termsOf(query);
-    if (caller === undefined || !mayAsk(caller.authorizer, terms)) return undefined;
-    return this.#deniedTxn<Kind>(caller, query) ?? this.#store.viewNow<Kind>(query, consistency, this.#viewFor(caller, terms));
   }
 
   readShared<Kind extends QueryKind, Rendered extends object>(

@@ -6,7 +6,7 @@
  *   follow ────────────────────────────────────► watch.ts
  *   fetch ──────────────────────► fetched.ts     values that grow old until somebody wants a newer one
  *
- *   lru-cache.ts   holds entries within a number, a size and an idle time
+ *   entries.ts   holds entries within a number, a size and an idle time
  *
  * An entry belongs to one secret, and ends as soon as a server denies that secret, or the agent
  * does while no server answers. An unused cache has no timer and makes no call.

@@ -5,7 +5,7 @@ import type { Clock } from "../../ports/clock.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
 import { hasErrorCode } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { type Named, LruCache } from "./lru-cache.ts";
+import { type Named, CacheEntries } from "./entries.ts";
 
 interface Entry extends Named {
   loaded: { readonly value: unknown; readonly at: Millis } | undefined;
@@ -18,12 +18,12 @@ type Fetched<Value> = { readonly value: Value } & CacheMeta;
 
 export class FetchedValues {
   readonly #clock: Clock;
-  readonly #entries: LruCache<Entry>;
+  readonly #entries: CacheEntries<Entry>;
   #isStopped = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#entries = new LruCache(clock);
+    this.#entries = new CacheEntries(clock);
   }
 
   async fetch<Value>(secret: string, key: string, terms: FetchOptions, load: () => Promise<Value>): Promise<Fetched<Value>> {

@@ -9,11 +9,10 @@ import type { Cached } from "../../api/cache.ts";
 import { type Blocking, type Shared, type SharedRead, waitOf } from "../../api/store.ts";
 import type { QueryKind } from "../../catalog/model/queries.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
-import { Turns } from "../../time/turns.ts";
 import { type WaitOptions, type Waiter, Waiters } from "../../time/waiters.ts";
 import { hasErrorCode, shuttingDown } from "../../types/errors.ts";
-import type { LogIndex, Millis } from "../../types/ids.ts";
-import { type Named, LruCache } from "./lru-cache.ts";
+import type { Millis } from "../../types/ids.ts";
+import { type Named, CacheEntries } from "./entries.ts";
 import { watch, type CacheWatchOptions } from "./watch.ts";
 
 type Sized = { readonly bytes: number };
@@ -23,13 +22,9 @@ export interface WatchedOptions extends CacheWatchOptions {
   readonly acl: Pick<AclApi, "resolve">;
 }
 
-interface BlockingWait extends WaitOptions {
-  readonly minIndex: LogIndex;
-}
-
 interface Entry extends Named {
   readonly request: SizedRead;
-  readonly waiters: Set<Waiter<Entry, BlockingWait, Shared<Sized>>>;
+  readonly waiters: Set<Waiter<Entry, WaitOptions, Shared<Sized>>>;
   readonly cancel: CancelSource;
   hit: Cached<Sized> | undefined;
   /** When the watch began to fail. Undefined while it works. */
@@ -38,15 +33,15 @@ interface Entry extends Named {
 
 export class WatchedReads {
   readonly #options: WatchedOptions;
-  readonly #entries: LruCache<Entry>;
-  readonly #waiters: Waiters<Entry, BlockingWait, Shared<Sized>>;
+  readonly #entries: CacheEntries<Entry>;
+  readonly #waiters: Waiters<Entry, WaitOptions, Shared<Sized>>;
 
   constructor(options: WatchedOptions) {
     this.#options = options;
-    this.#entries = new LruCache(options.clock, (entry) => this.#onEvicted(entry));
+    this.#entries = new CacheEntries(options.clock, (entry) => this.#onEvicted(entry));
     this.#waiters = new Waiters({
       clock: options.clock,
-      onDue: (now) => this.#onDue(now),
+      onDue: (waiter, now) => this.#onDue(waiter, now),
       onCancelled: (entry) => {
         if (entry.hit === undefined && entry.waiters.size === 0) this.#end(entry, undefined);
       },
@@ -106,24 +101,15 @@ export class WatchedReads {
     const wentBack = entry.hit !== undefined && meta.index < entry.hit.meta.index;
     entry.hit = { meta, rendered, isHit: true, age: 0 };
     entry.failedAt = undefined;
-    for (const waiter of entry.waiters) {
-      const { minIndex } = waiter.terms;
-      if (!wentBack && minIndex > 0 && meta.index <= minIndex) continue;
-      this.#waiters.free(waiter);
-      waiter.resolve(shared);
-    }
+    for (const waiter of this.#waiters.wokenBy(entry, meta.index, wentBack)) this.#waiters.resolve(waiter, shared);
     this.#entries.weigh(entry, rendered.bytes);
   }
 
-  #onDue(now: Millis): void {
-    const turns = new Turns(this.#options.clock);
-    for (let late = this.#waiters.late(now); late !== undefined && !turns.over; late = this.#waiters.late(now)) {
-      const { entry, terms } = late;
-      this.#waiters.free(late);
-      // A short wait may end before the first answer. The store bounds the time for that answer.
-      const deadline = now + this.#options.config().maxQueryTime;
-      late.resolve(entry.hit ?? this.#waiters.add(entry, { ...terms, minIndex: 0, deadline }));
-    }
+  #onDue(waiter: Waiter<Entry, WaitOptions, Shared<Sized>>, now: Millis): void {
+    const { entry, terms } = waiter;
+    // A short wait may end before the first result. The store bounds the time for that result.
+    const deadline = now + this.#options.config().maxQueryTime;
+    this.#waiters.resolve(waiter, entry.hit ?? this.#waiters.add(entry, { ...terms, minIndex: 0, deadline }));
   }
 
   /** Hands the waiters to the store, so that a full cache costs speed and nothing else. */

@@ -54,7 +54,9 @@ export async function runGrpc(ports: RunPorts, definition: CheckDefinition, limi
   }
 }
 
-/** Without a bound, a server could keep the agent busy with settings and pings until the timeout. */
+/**
+ * Without a bound, a server could keep the agent busy with settings and pings until the timeout.
+ */
 const receivedBytesMax = 128 * 1024;
 
 /** Runs one exchange in an HTTP/2 session. Rejects with the first cause of a failure. */

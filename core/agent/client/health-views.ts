@@ -1,28 +1,19 @@
 /**
- * Answers health queries from materialized views. A view has the instances of one service that one
- * token may read. A subscription keeps it current, so a server sends changes instead of lists.
+ * Starts and ends the subscriptions of materialized views, and serves health queries from them. A
+ * view has the instances of one service that one token may read. Its server sends only changes.
  *
  *   blocking, or `keepsView`   starts a view if there is none
  *   any other read             uses its token's view, or else a complete view of another token
  *
- * A stale read that blocks or has `keepsView` trusts the view, unless it has a low `maxStale`. Each
- * other read first asks a server for the index of the service, with its own consistency, and uses
- * the view if that has the index, and was filtered with the permissions that the reader has now.
+ * view-policy.ts decides whether a view may serve a read. Unless the read trusts the view, a server
+ * must first confirm the view's index, and that the reader has the view's permissions.
  *
- * Invariant: a view answers only while its subscription lasts. When that ends, its readers ask a
+ * Invariant: a view serves reads only while its subscription lasts. After that, its readers query a
  * server as if there were no views. So errors and retries have only one implementation. The view
- * then passes to stale-views.ts, for reads that accept its last state if no server answers.
+ * then passes to stale-views.ts, for reads that accept its last state if no server responds.
  */
-import {
-  type Blocking,
-  type ReadMeta,
-  type ReadOptions,
-  type Shared,
-  type SharedRead,
-  viewStalenessMax,
-  waitOf,
-} from "../../api/store.ts";
-import type { QueryKind, QueryOf } from "../../catalog/model/queries.ts";
+import { type Blocking, type ReadMeta, type ReadOptions, type Shared, type SharedRead, waitOf } from "../../api/store.ts";
+import type { QueryKind } from "../../catalog/model/queries.ts";
 import type { CheckedInstance } from "../../catalog/model/records.ts";
 import { selectInstances } from "../../catalog/query/instances.ts";
 import type { Value } from "../../codec/msgpack.ts";
@@ -43,10 +34,10 @@ import type { Clock, Timer } from "../../ports/clock.ts";
 import { randomBetween, type Random } from "../../ports/random.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import { SharedTurns } from "../../time/turns.ts";
-import { type Waiter, Waiters, type WaitOptions } from "../../time/waiters.ts";
+import { type Waiter, Waiters, type WaitOptions, withJitter } from "../../time/waiters.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { type AgentError, hasErrorCode } from "../../types/errors.ts";
-import type { LogIndex, Millis } from "../../types/ids.ts";
+import type { Millis } from "../../types/ids.ts";
 import type { Steps } from "../../types/steps.ts";
 import { cacheKeyLengthMax } from "../../types/work-limits.ts";
 import { isOutage, type ServerCalls } from "./calls.ts";
@@ -55,7 +46,8 @@ import { MaterializedView, unsizedBytesPerInstance, type ViewMemory } from "./ma
 import { StaleViews, type StaleViewsOptions } from "./stale-views.ts";
 import { SharedRenderings } from "../acl/shared-renderings.ts";
 import { keyForToken } from "../../api/read-key.ts";
-import { BoundedMap } from "../../types/bounded-map.ts";
+import { LruCache } from "../../structures/lru-cache.ts";
+import { isViewQuery, mayServe, trustsView } from "./view-policy.ts";
 
 type Request = SharedRead<QueryKind, object>;
 type HealthRequest = SharedRead<"checkedInstances", object>;
@@ -80,29 +72,22 @@ export interface HealthViewsOptions extends Pick<StaleViewsOptions, "probe" | "g
 const limitsDefault = { viewsMax: 2048, bytesMax: 256 * 1024 * 1024 };
 /** How many renderings of one view are kept. Queries with other tags or filters have their own. */
 const renderingsMax = 64;
-const restrictedMax = 4096;
-/** So many instances are rendered in one go. */
+/** A list of up to this many instances is encoded in one turn. */
 const shortListMax = 128;
-/** A view ends after this time without readers, because each change costs its server something. */
+/** A view ends after this time without readers, because its server must send it every change. */
 const idleMax: Millis = 300_000;
 /** A view ends at one to two times this age, so that subscriptions move to servers that are new. */
 const ageMin: Millis = 1_800_000;
 const sweepInterval: Millis = 60_000;
 const snapshotTimeout: Millis = 60_000;
-/** How long a read waits for a change of which a server has told it. */
+/** How long a read waits for the view to reach the index that a server has reported. */
 const catchUpTimeout: Millis = 250;
 /** No view starts for this long after a failure, and for longer if a server lacks the method. */
 const retryAfter: Millis = 5000;
 const unsupportedRetryAfter: Millis = 300_000;
-/** Servers add up to this share of a wait at random, and so does a view. */
-const jitterShare = 1 / 16;
 
-interface IndexWait extends WaitOptions {
-  readonly minIndex: LogIndex;
-}
-
-/** The views that different tokens have of one service share what is equal in them. */
-interface Siblings {
+/** The views of one service for different tokens. They share equal instances. */
+interface ViewGroup {
   readonly key: string;
   count: number;
   /** The view that has changed last. The others are about to get the same instances. */
@@ -115,11 +100,11 @@ interface Entry {
   readonly key: string;
   readonly subject: Subject;
   readonly token: string;
-  readonly siblings: Siblings;
+  readonly group: ViewGroup;
   readonly view: MaterializedView;
   /** Aborted with the `Ending`. */
   readonly ended: CancelSource;
-  readonly waiters: Set<Waiter<Entry, IndexWait, void>>;
+  readonly waiters: Set<Waiter<Entry, WaitOptions, void>>;
   /** The keys of its renderings. */
   readonly rendered: Set<string>;
   readonly expiresAt: Millis;
@@ -140,19 +125,18 @@ export class HealthViews {
   readonly stale: StaleViews;
   readonly #options: HealthViewsOptions;
   readonly #entries = new Map<string, Entry>();
-  readonly #siblings = new Map<string, Siblings>();
+  readonly #lru = new LruCache<Entry>((entry) => this.#end(entry, "cancelled"));
+  readonly #groups = new Map<string, ViewGroup>();
   /** By the token and the key of the request. They end with the next change of their view. */
   readonly #renderings = new Map<string, Rendering>();
-  /** Tokens that may not read everything. To ask a server about them again would be in vain. */
-  readonly #restricted = new BoundedMap<string, boolean>(restrictedMax);
   /** The last rendering under way, by the key of its request alone. */
-  readonly #making = new Map<string, Promise<unknown>>();
+  readonly #pending = new Map<string, Promise<unknown>>();
   readonly #shared = new SharedRenderings();
-  readonly #waiters: Waiters<Entry, IndexWait, void>;
+  readonly #waiters: Waiters<Entry, WaitOptions, void>;
   readonly #indexes: CoalescedReads<ServiceIndex>;
   readonly #turns: SharedTurns;
   readonly #memory: ViewMemory = { bytes: 0 };
-  /** The renderings whose memory a view has counted. Its siblings need not count them again. */
+  /** The renderings whose memory a view has counted. Other views of its group skip them. */
   readonly #counted = new WeakSet<object>();
   #retryAt: Millis = 0;
   #sweep: Timer | undefined;
@@ -171,7 +155,11 @@ export class HealthViews {
     });
     this.#indexes = new CoalescedReads(clock);
     this.#turns = new SharedTurns(clock);
-    this.#waiters = new Waiters({ clock, onDue: (now) => this.#onDue(now), onCancelled: (entry) => this.#release(entry) });
+    this.#waiters = new Waiters({
+      clock,
+      onDue: (waiter) => this.#waiters.resolve(waiter),
+      onCancelled: (entry) => this.#release(entry),
+    });
   }
 
   /** For metrics, and for finding leaks. */
@@ -182,21 +170,22 @@ export class HealthViews {
   /** Returns the rendering of an earlier read with `keepsView`, unless the view has changed. */
   now(key: string, token: string | undefined): Shared<object> | undefined {
     const rendering = this.#renderings.get(keyForToken(key, token));
-    if (rendering !== undefined) rendering.entry.usedAt = this.#options.clock.monotonic();
+    if (rendering !== undefined) this.#touch(rendering.entry);
     return rendering?.now ?? this.stale.now(key, token);
   }
 
-  /** Returns undefined if no view can answer. */
+  /** Returns undefined if no view can serve the read. */
   read(request: Request, blocking: Blocking): Promise<Shared<object>> | undefined {
     const { query, options } = request;
-    if (query.kind !== "checkedInstances" || !this.#canAnswer(query, options)) return undefined;
+    if (query.kind !== "checkedInstances" || !isViewQuery(query, options, this.#options.config().datacenter)) return undefined;
     const { token = "" } = options;
     const subject = { service: query.service, isMesh: query.through === "connect" };
     const key = keyForToken(keyOf(subject), token);
     const startsView = blocking.minIndex > 0 || request.keepsView === true;
-    const entry = this.#entries.get(key) ?? (startsView ? this.#start(key, subject, token) : this.#completeFor(subject, token));
+    const entry =
+      this.#entries.get(key) ?? (startsView ? this.#start(key, subject, token) : this.#groups.get(keyOf(subject))?.complete);
     if (entry === undefined || (!startsView && entry.view.index === 0)) return undefined;
-    return this.#answer(entry, request as unknown as HealthRequest, blocking).finally(() => this.#release(entry));
+    return this.#serve(entry, request as unknown as HealthRequest, blocking).finally(() => this.#release(entry));
   }
 
   /** Ends the views that come from this server. Its connection may take long to time out. */
@@ -222,42 +211,30 @@ export class HealthViews {
     this.#waiters.stop();
   }
 
-  #completeFor(subject: Subject, token: string): Entry | undefined {
-    return this.#restricted.get(token) ? undefined : this.#siblings.get(keyOf(subject))?.complete;
-  }
-
-  #canAnswer({ near, mergesDefaults, through }: QueryOf<"checkedInstances">, { consistency, datacenter }: ReadOptions): boolean {
-    const needsOtherTables = Boolean(near) || mergesDefaults === true || through === "ingress";
-    return !needsOtherTables && consistency !== "consistent" && (!datacenter || datacenter === this.#options.config().datacenter);
-  }
-
-  async #answer(entry: Entry, request: HealthRequest, { minIndex, wait, cancel }: Blocking): Promise<Shared<object>> {
+  async #serve(entry: Entry, request: HealthRequest, { minIndex, wait, cancel }: Blocking): Promise<Shared<object>> {
     const { clock, random, config, ask } = this.#options;
     const { view, ended } = entry;
-    const [begun, asked] = [clock.monotonic(), waitOf(config(), wait)];
-    const deadline = begun + asked + randomBetween(random, 0, asked * jitterShare);
-    entry.usedAt = begun;
-    if (!(await this.#passes(entry, { minIndex: 0, deadline: begun + snapshotTimeout, cancel }))) this.#end(entry, "too-slow");
-    const { consistency, maxStale = viewStalenessMax } = request.options;
-    const isTrusted = consistency === "stale" && maxStale >= viewStalenessMax && (minIndex > 0 || request.keepsView === true);
+    const [begun, duration] = [clock.monotonic(), waitOf(config(), wait)];
+    const deadline = begun + withJitter(random, duration);
+    this.#touch(entry);
+    if (!(await this.#waitForIndex(entry, { minIndex: 0, deadline: begun + snapshotTimeout, cancel })))
+      this.#end(entry, "too-slow");
+    const isTrusted = trustsView(request, minIndex);
     let meta = isTrusted ? view.meta : await this.#confirm(entry, request.options, cancel);
-    // The reader has seen something that the view has not, such as an instance that came and went.
-    if (minIndex > view.index) meta = undefined;
     if (meta !== undefined && minIndex === view.index) {
-      const hasChanged = await this.#passes(entry, { minIndex, deadline, cancel });
-      // A wait without news ends with the word of a server, as any other blocking query does.
+      const hasChanged = await this.#waitForIndex(entry, { minIndex, deadline, cancel });
+      // After a timeout, a server must confirm that nothing has changed, as in any blocking query.
       meta = hasChanged ? view.meta : await this.#confirm(entry, request.options, cancel);
     }
-    // Nothing watches the reader's token, which may have been revoked before a later change.
-    if (entry.token !== (request.options.token ?? "") && meta?.index !== view.index) meta = undefined;
-    if (meta !== undefined && !ended.aborted) {
+    const state = { token: entry.token, index: view.index, isSubscribed: !ended.aborted };
+    if (meta !== undefined && mayServe(state, { token: request.options.token ?? "", minIndex, confirmed: meta })) {
       const { meta: shown, rendered } = await this.#render(entry, request);
       const { knownLeader, lastContact } = meta;
       return { meta: meta.isStreamed ? shown : { ...shown, knownLeader, lastContact }, rendered };
     }
-    // The reader's index says nothing about the new state, or about its new permissions.
+    // After a restore or a change of permissions, the reader's index is not comparable.
     const isReset = ended.reason === "replaced" || ended.reason === "permissions-changed";
-    const left = begun + asked - clock.monotonic();
+    const left = begun + duration - clock.monotonic();
     const blocks = minIndex > 0 && left > 0 && !isReset;
     return ask(request as unknown as Request, { minIndex: blocks ? minIndex : 0, wait: left, ...(cancel && { cancel }) });
   }
@@ -273,39 +250,29 @@ export class HealthViews {
     if (entry.ended.aborted || view.size === 0) return undefined;
     const before = view.index;
     const { consistency, token = "" } = options;
-    const ask = (shared: Cancel | undefined) =>
+    const send = (shared: Cancel | undefined) =>
       call(serviceIndexCall(entry.subject), { consistency, token, ...(shared && { cancel: shared }) });
     const found = await this.#indexes
-      .read(consistency + keyForToken(entry.siblings.key, token), cancel, ask)
+      .read(consistency + keyForToken(entry.group.key, token), cancel, send)
       .catch((error: unknown) => {
         if (!hasErrorCode(error, "unknown-method")) throw error;
       });
-    if (found !== undefined && found.permissions !== readsEverything) this.#restricted.set(token, true);
     if (found === undefined || found.permissions !== view.permissions || found.meta.index < before) return undefined;
     const deadline = clock.monotonic() + catchUpTimeout;
-    if (await this.#passes(entry, { minIndex: found.meta.index - 1, deadline, cancel }))
+    if (await this.#waitForIndex(entry, { minIndex: found.meta.index - 1, deadline, cancel }))
       return found.meta.isFiltered === view.meta.isFiltered ? found.meta : undefined;
     this.#end(entry, "too-slow");
     return undefined;
   }
 
-  /** Resolves with whether the view's index passes `minIndex` before the deadline and its end. */
-  async #passes(entry: Entry, wait: IndexWait): Promise<boolean> {
+  /** Resolves with true if the index exceeds `minIndex` before the deadline or the view's end. */
+  async #waitForIndex(entry: Entry, wait: WaitOptions): Promise<boolean> {
     if (entry.view.index <= wait.minIndex && !entry.ended.aborted) {
-      const refusal = this.#waiters.refusal(wait.cancel);
-      if (refusal !== undefined) throw refusal;
+      const error = this.#waiters.refusal(wait.cancel);
+      if (error !== undefined) throw error;
       await this.#waiters.add(entry, wait);
     }
     return entry.view.index > wait.minIndex;
-  }
-
-  #onDue(now: Millis): void {
-    for (let late = this.#waiters.late(now); late !== undefined; late = this.#waiters.late(now)) this.#wake(late);
-  }
-
-  #wake(waiter: Waiter<Entry, IndexWait, void>): void {
-    this.#waiters.free(waiter);
-    waiter.resolve();
   }
 
   /** Renders the view as it is now. Equal requests share the result until the view changes. */
@@ -338,9 +305,9 @@ export class HealthViews {
     const { key } = request;
     const steps = renderSteps(this.#shared.around(request), view.instances(), view.meta);
     const make = (): Promise<Shared<object>> => this.#inTurns(steps);
-    const made = this.#making.get(key)?.then(make, make) ?? make();
-    const forget = (): void => void (this.#making.get(key) === made && this.#making.delete(key));
-    this.#making.set(key, made);
+    const made = this.#pending.get(key)?.then(make, make) ?? make();
+    const forget = (): void => void (this.#pending.get(key) === made && this.#pending.delete(key));
+    this.#pending.set(key, made);
     made.then(forget, forget);
     return made;
   }
@@ -357,7 +324,7 @@ export class HealthViews {
     const { clock, random, config, calls, isEnabled } = this.#options;
     const now = clock.monotonic();
     if (now < this.#retryAt || key.length > cacheKeyLengthMax || !isEnabled() || !this.#makeRoom(1)) return undefined;
-    const siblings = this.#siblings.get(keyOf(subject)) ?? {
+    const group = this.#groups.get(keyOf(subject)) ?? {
       key: keyOf(subject),
       count: 0,
       latest: undefined,
@@ -367,7 +334,7 @@ export class HealthViews {
       key,
       subject,
       token,
-      siblings,
+      group,
       view: new MaterializedView(subject, this.#memory),
       ended: new CancelSource(),
       waiters: new Set(),
@@ -383,8 +350,9 @@ export class HealthViews {
     entry.server = stream.server;
     stream.ended.catch((error: unknown) => this.#onFailure(entry, error));
     this.#entries.set(key, entry);
-    this.#siblings.set(siblings.key, siblings);
-    siblings.count++;
+    this.#lru.set(entry);
+    this.#groups.set(group.key, group);
+    group.count++;
     this.#sweepLater();
     return entry;
   }
@@ -404,20 +372,20 @@ export class HealthViews {
       this.#end(entry, events);
       return false;
     }
-    const { view, siblings } = entry;
+    const { view, group } = entry;
     if (view.index === 0 && events.index > 0) this.stale.supersede(entry.token, queryOf(entry.subject));
-    view.apply(events, siblings.latest);
-    if (events.index > 0) siblings.latest = view;
-    if (view.permissions === readsEverything) siblings.complete = entry;
+    view.apply(events, group.latest);
+    if (events.index > 0) group.latest = view;
+    if (view.permissions === readsEverything) group.complete = entry;
     if (events.index > 0) this.#forgetRenderings(entry);
     this.#keepWithinLimits(entry);
-    if (events.index > 0) for (const waiter of entry.waiters) if (waiter.terms.minIndex < view.index) this.#wake(waiter);
+    if (events.index > 0) for (const waiter of this.#waiters.wokenBy(entry, view.index)) this.#waiters.resolve(waiter);
     return true;
   }
 
   #onFailure(entry: Entry, error: unknown): void {
     if (entry.ended.aborted) return;
-    // One reader's bad token must not cost the others their views.
+    // One reader's bad token must not pause the views of other tokens.
     if (!hasErrorCode(error, "permission-denied"))
       this.#pause(hasErrorCode(error, "unknown-method") ? unsupportedRetryAfter : retryAfter);
     if (isOutage(error)) this.stale.suspect();
@@ -439,33 +407,33 @@ export class HealthViews {
   #makeRoom(more: number): boolean {
     const { viewsMax, bytesMax } = this.#options.limits ?? limitsDefault;
     this.stale.makeRoom();
-    while (this.#entries.size + more > viewsMax || this.#memory.bytes > bytesMax) {
-      let oldest: Entry | undefined;
-      for (const entry of this.#entries.values())
-        if (entry.waiters.size === 0 && (oldest === undefined || entry.usedAt < oldest.usedAt)) oldest = entry;
-      if (oldest === undefined) return false;
-      this.#end(oldest, "cancelled");
-    }
-    return true;
+    const isFull = () => this.#entries.size + more > viewsMax || this.#memory.bytes > bytesMax;
+    return this.#lru.evictWhile(isFull, (entry) => entry.waiters.size > 0);
+  }
+
+  #touch(entry: Entry): void {
+    entry.usedAt = this.#options.clock.monotonic();
+    this.#lru.touch(entry);
   }
 
   /** Called when a reader has left. An empty view ends, because anyone can invent names. */
   #release(entry: Entry): void {
-    entry.usedAt = this.#options.clock.monotonic();
+    this.#touch(entry);
     if (entry.view.size === 0 && entry.waiters.size === 0) this.#end(entry, "cancelled");
   }
 
-  #end(entry: Entry, ending: Ending): void {
+  #end(entry: Entry, reason: Ending): void {
     if (entry.ended.aborted) return;
-    entry.ended.abort(ending);
+    entry.ended.abort(reason);
     this.#entries.delete(entry.key);
-    const { siblings } = entry;
-    if (siblings.latest === entry.view) siblings.latest = undefined;
-    if (siblings.complete === entry) siblings.complete = undefined;
-    if (--siblings.count === 0) this.#siblings.delete(siblings.key);
+    this.#lru.delete(entry);
+    const { group } = entry;
+    if (group.latest === entry.view) group.latest = undefined;
+    if (group.complete === entry) group.complete = undefined;
+    if (--group.count === 0) this.#groups.delete(group.key);
     this.#forgetRenderings(entry);
     this.stale.retain(entry.token, queryOf(entry.subject), entry.view);
-    for (const waiter of entry.waiters) this.#wake(waiter);
+    for (const waiter of entry.waiters) this.#waiters.resolve(waiter);
     if (this.#entries.size > 0) return;
     this.#sweep?.cancel();
     this.#sweep = undefined;
@@ -499,7 +467,7 @@ function* renderSteps(
   all: Steps<readonly CheckedInstance[]>,
   meta: ReadMeta,
 ): Steps<Shared<object>> {
-  const answer = yield* selectInstances(yield* all, query);
-  const isLong = renderLong !== undefined && answer.length > shortListMax;
-  return { meta, rendered: isLong ? yield* renderLong(answer, () => meta) : render(answer, meta) };
+  const instances = yield* selectInstances(yield* all, query);
+  const isLong = renderLong !== undefined && instances.length > shortListMax;
+  return { meta, rendered: isLong ? yield* renderLong(instances, () => meta) : render(instances, meta) };
 }

@@ -14,6 +14,7 @@ import { OrderedMap } from "../../structures/ordered-map.ts";
 import { type Bytes, equalBytes } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { Steps } from "../../types/steps.ts";
+import { markStable } from "../../catalog/model/memoize-by-row.ts";
 
 /** The record and the JSON of an instance take about this many times its bytes on the wire. */
 const decodedWeight = 4;
@@ -151,7 +152,7 @@ function* decoded(rows: readonly Row[], { isMesh }: Subject, memory: ViewMemory)
 function compact(instance: CheckedInstance): CheckedInstance {
   shareServiceFields(instance.service, instance.node);
   for (const check of instance.checks) shareCheckFields(check, instance.service);
-  return Object.freeze(instance);
+  return markStable(instance);
 }
 
 function gatewayOf({ service }: CheckedInstance): string {

@@ -46,6 +46,7 @@ import { CoalescedReads } from "./coalesced-reads.ts";
 import { RemoteWatches } from "./watches.ts";
 import { HealthViews } from "./health-views.ts";
 import type { Random } from "../../ports/random.ts";
+import { jitterMax } from "../../time/waiters.ts";
 
 export interface ClientStoreOptions {
   readonly calls: ServerCalls;
@@ -65,10 +66,8 @@ export interface ClientStoreOptions {
  * enter the log.
  */
 const callTimeout: Millis = 60_000;
-/** Servers add up to this share of a wait at random. */
-const jitterShare = 1 / 16;
 /** The timeout of a call that may block for `wait`. */
-export const timeoutAfter = (wait: Millis): Millis => callTimeout + wait * (1 + jitterShare);
+export const timeoutAfter = (wait: Millis): Millis => callTimeout + wait + jitterMax(wait);
 
 type Found<Kind extends QueryKind> = { readonly meta: ReadMeta; readonly answer: Answers[Kind] };
 
@@ -85,7 +84,7 @@ export class ClientStore implements StoreApi {
     this.#merged = new CoalescedReads(options.clock);
     this.#watches = new RemoteWatches({
       clock: options.clock,
-      limits: () => ({ defaultWait: options.config().defaultQueryTime, maxWait: options.config().maxQueryTime }),
+      config: options.config,
       ask: (request, blocking) => this.#rendered(request, blocking),
     });
     this.views = new HealthViews({
@@ -112,11 +111,6 @@ export class ClientStore implements StoreApi {
     const key = readKey(query, options, ["answer", options.token ?? ""]);
     const ask = (cancel: Cancel | undefined) => this.#ask<Kind>(query, withCancel(options, cancel));
     return this.#merged.read(key, late(this.#options.clock, options.cancel), ask) as Promise<Found<Kind>>;
-  }
-
-  /** Always undefined, because only servers can answer by themselves. */
-  readNow(): undefined {
-    return undefined;
   }
 
   async readShared<Kind extends QueryKind, Rendered extends object>(

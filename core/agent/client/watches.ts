@@ -17,37 +17,31 @@
  * Invariant: every entry has at least one waiter.
  */
 import type { QueryKind } from "../../catalog/model/queries.ts";
-import type { Blocking, Shared, SharedRead } from "../../api/store.ts";
+import { type Blocking, type Shared, type SharedRead, waitOf } from "../../api/store.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
-import type { Cancel } from "../../types/cancel.ts";
 import { type AgentError, shuttingDown } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
-import { type Waiter, Waiters } from "../../time/waiters.ts";
+import { jitterMax, type Waiter, Waiters, type WaitOptions } from "../../time/waiters.ts";
 
 type Request = SharedRead<QueryKind, object>;
 
 export interface RemoteWatchesOptions {
   readonly clock: Clock;
-  readonly limits: () => { readonly defaultWait: Millis; readonly maxWait: Millis };
+  readonly config: () => { readonly defaultQueryTime: Millis; readonly maxQueryTime: Millis };
   /** 200,000 by default. */
   readonly waitersMax?: number;
   /** Makes one call and renders its answer. `blocking.wait` is never 0. */
   readonly ask: (request: Request, blocking: Blocking | undefined) => Promise<Shared<object>>;
 }
 
-/** Servers add up to this share of a wait at random. */
-const jitterShare = 1 / 16;
 /** How much longer than its time a waiter waits for the flight. The answer may be under way. */
 const grace: Millis = 1000;
 
-interface BlockingWait {
-  readonly minIndex: LogIndex;
-  /** From this time on, the waiter also takes an answer without news. */
+/** At its deadline, a waiter stops waiting for the shared call and sends a request of its own. */
+interface BlockingWait extends WaitOptions {
+  /** From this time on, the waiter also takes a result with an unchanged index. */
   readonly due: Millis;
-  /** At this time, the waiter stops waiting for the flight and asks by itself. */
-  readonly deadline: Millis;
-  readonly cancel: Cancel | undefined;
 }
 
 type Watcher = Waiter<Entry, BlockingWait, Shared<object>>;
@@ -74,7 +68,7 @@ export class RemoteWatches {
     this.#waiters = new Waiters({
       clock: options.clock,
       waitersMax: options.waitersMax,
-      onDue: (now) => this.#onDue(now),
+      onDue: ({ entry }, now) => this.#onDue(entry, now),
       onCancelled: (entry) => this.#dropIfUnused(entry),
     });
   }
@@ -86,18 +80,17 @@ export class RemoteWatches {
 
   /** Rejects with the error of the call, or with `cancelled`, `rate-limited` or `closed`. */
   wait(request: Request, { minIndex, wait, cancel }: Blocking): Promise<Shared<object>> {
-    const { clock, limits, ask } = this.#options;
+    const { clock, config, ask } = this.#options;
     const refusal = this.#waiters.refusal(cancel);
     if (refusal !== undefined) return Promise.reject(refusal);
-    const { defaultWait, maxWait } = limits();
-    const asked = wait > 0 ? Math.min(wait, maxWait) : defaultWait;
+    const asked = waitOf(config(), wait);
     const known = this.#entries.get(request.key);
     if (known?.flight !== undefined && known.flight.minIndex > minIndex)
       return ask(request, { minIndex, wait: asked, ...(cancel === undefined ? {} : { cancel }) });
     const entry: Entry = known ?? { request, waiters: new Set(), flight: undefined };
     this.#entries.set(request.key, entry);
     const due = clock.monotonic() + asked;
-    const answer = this.#waiters.add(entry, { minIndex, due, deadline: due + asked * jitterShare + grace, cancel });
+    const answer = this.#waiters.add(entry, { minIndex, due, deadline: due + jitterMax(asked) + grace, cancel });
     if (entry.flight === undefined) this.#fly(entry);
     return answer;
   }
@@ -133,11 +126,8 @@ export class RemoteWatches {
     const now = this.#options.clock.monotonic();
     const { index } = shared.meta;
     const abandoned = index <= flight.minIndex && now < flight.due;
-    for (const waiter of entry.waiters) {
-      if (!abandoned && index <= waiter.terms.minIndex && waiter.terms.due > now) continue;
-      this.#waiters.free(waiter);
-      waiter.resolve(shared);
-    }
+    for (const waiter of this.#waiters.wokenBy(entry, index, abandoned)) this.#waiters.resolve(waiter, shared);
+    for (const waiter of entry.waiters) if (waiter.terms.due <= now) this.#waiters.resolve(waiter, shared);
     if (entry.waiters.size > 0) this.#fly(entry);
     else this.#dropIfUnused(entry);
   }
@@ -155,24 +145,9 @@ export class RemoteWatches {
     flight?.cancel.abort(undefined);
   }
 
-  #onDue(now: Millis): void {
-    const late = new Map<Entry, Watcher[]>();
-    for (let first = this.#waiters.late(now); first !== undefined; first = this.#waiters.late(now)) {
-      this.#waiters.free(first);
-      const others = late.get(first.entry);
-      if (others === undefined) late.set(first.entry, [first]);
-      else others.push(first);
-    }
-    for (const [entry, waiters] of late) {
-      this.#dropIfUnused(entry);
-      this.#options.ask(entry.request, undefined).then(
-        (shared) => {
-          for (const waiter of waiters) waiter.resolve(shared);
-        },
-        (error: unknown) => {
-          for (const waiter of waiters) waiter.reject(error);
-        },
-      );
-    }
+  #onDue(entry: Entry, now: Millis): void {
+    const result = this.#options.ask(entry.request, undefined);
+    for (const waiter of entry.waiters) if (waiter.deadline <= now) this.#waiters.resolve(waiter, result);
+    this.#dropIfUnused(entry);
   }
 }

@@ -9,8 +9,8 @@
  *                           └─ nobody waits:   forget the entry
  *
  * An entry lives while somebody waits on it, or while it has a rendering. The number of renderings
- * is limited. The first to go are old ones that were not used since the last sweep. A waiter's
- * memory is freed as soon as it is answered, timed out or cancelled.
+ * is limited. The least recently used ones go first. A waiter's memory is freed as soon as it is
+ * answered, timed out or cancelled.
  *
  * long-reads.ts makes the answers that take long. They are kept here like the others.
  *
@@ -21,21 +21,18 @@ import type { Answers, Query, QueryKind, QueryOf, Topic } from "../../catalog/mo
 import type { Subscription, Unwatch } from "../../catalog/tables/watch.ts";
 import { filteredIf, type Blocking, type ReadMeta, type Shared, type SharedRead } from "../../api/store.ts";
 import { type Clock, runSoon } from "../../ports/clock.ts";
-import { randomBetween, type Random } from "../../ports/random.ts";
-import type { Cancel } from "../../types/cancel.ts";
+import type { Random } from "../../ports/random.ts";
 import { shuttingDown } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
-import { Turns } from "../../time/turns.ts";
-import { type Waiter, Waiters } from "../../time/waiters.ts";
+import { type Waiter, Waiters, type WaitOptions, withJitter } from "../../time/waiters.ts";
 import { LongReads, type RenderedResult } from "./long-reads.ts";
+import { LruCache } from "../../structures/lru-cache.ts";
 
-/**
- * Consul adds up to this share of the wait at random, so that clients do not all come back at once.
- */
-const jitterShare = 1 / 16;
 /** How many renderings are kept, and how many bytes they may have together. */
 const renderedMaxDefault = 20_000;
 const renderedBytesMaxDefault = 64 * 1024 * 1024;
+/** How many of them may be negative (see {@link SharedRead.isNegative}). */
+const negativeMax = 256;
 /**
  * How many waiters are answered in one go. Other work has its turn before the next ones, such as
  * the answer to the writer.
@@ -64,14 +61,7 @@ export interface QueryCacheOptions {
   readonly onQuery?: (query: QueryOf<QueryKind>, found: boolean) => void;
 }
 
-/** Like {@link Blocking}, but with the final waiting time. */
-interface BlockingWait {
-  readonly minIndex: LogIndex;
-  readonly deadline: Millis;
-  readonly cancel: Cancel | undefined;
-}
-
-type Reader = Waiter<Entry, BlockingWait, Shared<object>>;
+type Reader = Waiter<Entry, WaitOptions, Shared<object>>;
 
 interface Entry {
   readonly request: SharedRead<QueryKind, object>;
@@ -84,9 +74,6 @@ interface Entry {
   unwatch: Unwatch | undefined;
   follower: Subscription | undefined;
   shared: Shared<object> | undefined;
-  bytes: number;
-  /** True if it was used since the last eviction. */
-  used: boolean;
 }
 
 export class QueryCache {
@@ -94,10 +81,11 @@ export class QueryCache {
   readonly #renderedMax: number;
   readonly #renderedBytesMax: number;
   readonly #entries = new Map<string, Entry>();
-  /** The entries with a rendering, oldest first. */
-  readonly #rendered = new Set<Entry>();
-  #renderedBytes = 0;
-  readonly #waiters: Waiters<Entry, BlockingWait, Shared<object>>;
+  /** The entries with a rendering. */
+  readonly #rendered = new LruCache<Entry>((entry) => this.#evict(entry));
+  /** The negative ones among them, in the order of their creation. */
+  readonly #negative = new LruCache<Entry>((entry) => this.#evict(entry));
+  readonly #waiters: Waiters<Entry, WaitOptions, Shared<object>>;
   readonly #long: LongReads;
 
   constructor(options: QueryCacheOptions) {
@@ -106,7 +94,7 @@ export class QueryCache {
     this.#waiters = new Waiters({
       clock: options.clock,
       waitersMax: options.limits.waitersMax,
-      onDue: (now) => this.#onDue(now),
+      onDue: ({ entry }, now) => this.#onDue(entry, now),
       onCancelled: (entry) => this.#dropIfUnused(entry),
     });
     this.#renderedMax = options.limits.renderedMax ?? renderedMaxDefault;
@@ -124,7 +112,7 @@ export class QueryCache {
       entries: this.#entries.size,
       waiters: this.#waiters.size,
       rendered: this.#rendered.size,
-      renderedBytes: this.#renderedBytes,
+      renderedBytes: this.#rendered.bytes,
     };
   }
 
@@ -135,7 +123,7 @@ export class QueryCache {
   now<Rendered extends object>(key: string, blocks?: (query: Query) => boolean): Shared<Rendered> | undefined {
     const entry = this.#entries.get(key);
     if (entry?.shared === undefined || entry.follower?.changed !== false || blocks?.(entry.request.query)) return undefined;
-    entry.used = true;
+    this.#rendered.touch(entry);
     this.#options.onQuery?.(entry.request.query, entry.found);
     return this.#withMeta(entry, entry.shared) as Shared<Rendered>;
   }
@@ -153,7 +141,7 @@ export class QueryCache {
     try {
       const any = request as unknown as SharedRead<QueryKind, object>;
       const minIndex = blocking?.minIndex ?? 0;
-      if (minIndex > 0 && any.view !== undefined) this.#doubt(any, minIndex);
+      if (minIndex > 0 && any.view !== undefined) this.#invalidateBelow(any, minIndex);
       if (this.#takesLong(any, minIndex))
         return this.#readLong(any, this.#blockingWait(blocking ?? { minIndex, wait: 0 })) as Promise<Shared<Rendered>>;
       const { entry, answer } = this.#current(any);
@@ -177,10 +165,10 @@ export class QueryCache {
   }
 
   /**
-   * A reader with a higher index than a view's has it from another server. It may have seen a row
-   * there that has come and gone since the view last looked, so the view must look again.
+   * Invalidates a filtered result whose index is below the reader's. The reader got its index from
+   * another server, where it may have seen a row that was added and removed since this evaluation.
    */
-  #doubt({ key, query, view }: SharedRead<QueryKind, object>, minIndex: LogIndex): void {
+  #invalidateBelow({ key, query, view }: SharedRead<QueryKind, object>, minIndex: LogIndex): void {
     const known = this.#entries.get(key);
     if (known !== undefined && known.index >= minIndex) return;
     view?.forgetBelow(query, minIndex);
@@ -196,7 +184,7 @@ export class QueryCache {
     return !(isReady && known?.follower?.changed === false) && (request.view ?? this.#options.catalog).isLong(request.query);
   }
 
-  async #readLong(request: SharedRead<QueryKind, object>, blockingWait: BlockingWait): Promise<Shared<object>> {
+  async #readLong(request: SharedRead<QueryKind, object>, blockingWait: WaitOptions): Promise<Shared<object>> {
     const { clock, onQuery, meta } = this.#options;
     const { minIndex, deadline, cancel } = blockingWait;
     for (let first = true; ; first = false) {
@@ -296,14 +284,15 @@ export class QueryCache {
     }
     // This server may have reached the index of such a reader only now.
     if (entry.request.view !== undefined)
-      for (const { terms } of entry.waiters) if (terms.minIndex > entry.index) this.#doubt(entry.request, terms.minIndex);
+      for (const { terms } of entry.waiters)
+        if (terms.minIndex > entry.index) this.#invalidateBelow(entry.request, terms.minIndex);
     if (this.#takesLong(entry.request, 0)) {
       this.#handOver(entry, [...entry.waiters], abandoned);
       return;
     }
     try {
       const answer = this.#evaluate(entry);
-      this.#answerWaiters(entry, answer, (waiter) => abandoned || entry.index > waiter.terms.minIndex);
+      this.#answerWaiters(entry, answer, this.#waiters.wokenBy(entry, entry.index, abandoned));
     } catch (error) {
       // The query or its rendering fails. Only its own waiters get the error, and everybody else
       // goes on.
@@ -312,8 +301,7 @@ export class QueryCache {
     }
   }
 
-  #answerWaiters(entry: Entry, answer: { readonly value: unknown } | undefined, due: (waiter: Reader) => boolean): void {
-    const woken = [...entry.waiters].filter(due);
+  #answerWaiters(entry: Entry, answer: { readonly value: unknown } | undefined, woken: readonly Reader[]): void {
     if (woken.length > 0) {
       const shared = this.#shared(entry, answer);
       for (const waiter of woken) this.#waiters.free(waiter);
@@ -329,7 +317,7 @@ export class QueryCache {
 
   /** Returns the rendering, and makes it if there is none. */
   #shared(entry: Entry, answer: { readonly value: unknown } | undefined): Shared<object> {
-    entry.used = true;
+    this.#rendered.touch(entry);
     if (entry.shared !== undefined) return this.#withMeta(entry, entry.shared);
     const { value } = answer ?? this.#evaluate(entry);
     const meta = filteredIf(entry.isFiltered, this.#options.meta(entry.index));
@@ -346,10 +334,11 @@ export class QueryCache {
   #store(entry: Entry, shared: Shared<object & { readonly bytes?: unknown }>): Shared<object> {
     const { rendered } = shared;
     entry.shared = shared;
-    entry.bytes = typeof rendered.bytes === "number" ? rendered.bytes : unknownRenderingBytes;
-    this.#renderedBytes += entry.bytes;
-    this.#rendered.add(entry);
-    this.#evict(entry);
+    this.#rendered.set(entry, typeof rendered.bytes === "number" ? rendered.bytes : unknownRenderingBytes);
+    if (entry.request.isNegative?.(rendered)) this.#negative.set(entry);
+    this.#negative.evictWhile(() => this.#negative.size > negativeMax);
+    const isFull = () => this.#rendered.size > this.#renderedMax || this.#rendered.bytes > this.#renderedBytesMax;
+    this.#rendered.evictWhile(isFull, (other) => other === entry);
     return shared;
   }
 
@@ -363,63 +352,40 @@ export class QueryCache {
     return { meta: filteredIf(entry.isFiltered, meta), rendered: shared.rendered };
   }
 
-  #blockingWait({ minIndex, wait, cancel }: Blocking): BlockingWait {
+  #blockingWait({ minIndex, wait, cancel }: Blocking): WaitOptions {
     const { clock, random, limits } = this.#options;
     const asked = wait > 0 ? Math.min(wait, limits.maxWait) : limits.defaultWait;
-    return { minIndex, deadline: clock.monotonic() + asked + randomBetween(random, 0, asked * jitterShare), cancel };
+    return { minIndex, deadline: clock.monotonic() + withJitter(random, asked), cancel };
   }
 
-  #wait(entry: Entry, blockingWait: BlockingWait): Promise<Shared<object>> {
+  #wait(entry: Entry, blockingWait: WaitOptions): Promise<Shared<object>> {
     const refusal = this.#waiters.refusal(blockingWait.cancel);
     if (refusal === undefined) return this.#waiters.add(entry, blockingWait);
     this.#dropIfUnused(entry);
     return Promise.reject(refusal);
   }
 
-  #onDue(now: Millis): void {
-    // Thousands may be due together if this process was paused.
-    const turns = new Turns(this.#options.clock);
-    for (let first = this.#waiters.late(now); first !== undefined && !turns.over; first = this.#waiters.late(now)) {
-      const { entry } = first;
-      if (this.#takesLong(entry.request, 0)) {
-        const due = [...entry.waiters].filter((waiter) => waiter.deadline <= now);
-        this.#handOver(entry, due, true);
-        continue;
-      }
-      try {
-        const answer = entry.follower?.changed === false ? undefined : this.#evaluate(entry);
-        this.#answerWaiters(entry, answer, (waiter) => waiter.deadline <= now);
-      } catch (error) {
-        this.#waiters.rejectAll(entry, error);
-        this.#drop(entry);
-      }
+  #onDue(entry: Entry, now: Millis): void {
+    const due = [...entry.waiters].filter((waiter) => waiter.deadline <= now);
+    try {
+      if (this.#takesLong(entry.request, 0)) this.#handOver(entry, due, true);
+      else this.#answerWaiters(entry, entry.follower?.changed === false ? undefined : this.#evaluate(entry), due);
+    } catch (error) {
+      this.#waiters.rejectAll(entry, error);
+      this.#drop(entry);
     }
   }
 
-  /**
-   * Removes the oldest renderings until the rest is within the limits. Spares those that were used
-   * since the last time.
-   */
-  #evict(newest: Entry): void {
-    while (this.#rendered.size > this.#renderedMax || this.#renderedBytes > this.#renderedBytesMax) {
-      const [oldest] = this.#rendered;
-      if (oldest === undefined || (oldest === newest && this.#rendered.size === 1)) return;
-      if (oldest.used || oldest === newest) {
-        oldest.used = false;
-        this.#rendered.delete(oldest);
-        this.#rendered.add(oldest);
-      } else {
-        this.#discard(oldest);
-        this.#dropIfUnused(oldest);
-      }
-    }
+  #evict(entry: Entry): void {
+    this.#discard(entry);
+    this.#dropIfUnused(entry);
   }
 
   #discard(entry: Entry): void {
     if (entry.shared === undefined) return;
     entry.shared = undefined;
-    this.#renderedBytes -= entry.bytes;
     this.#rendered.delete(entry);
+    this.#negative.delete(entry);
   }
 
   #dropIfUnused(entry: Entry): void {
@@ -447,8 +413,6 @@ function newEntry(request: SharedRead<QueryKind, object>): Entry {
     unwatch: undefined,
     follower: undefined,
     shared: undefined,
-    bytes: 0,
-    used: false,
   };
 }
 

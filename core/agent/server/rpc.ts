@@ -46,11 +46,9 @@ export class ServerRpc implements Rpc {
   }
 
   async call<Reply>(call: Call<Reply>, options: Partial<ReadOptions> = {}): Promise<Reply> {
-    const { datacenter, datacenters, members } = this.#options;
-    if (options.datacenter && options.datacenter !== datacenter) {
-      const token = await tokenForRemote(this.acl, options.token);
-      return datacenters.store(options.datacenter).call(call, { ...options, token });
-    }
+    const { datacenter, members } = this.#options;
+    const remote = this.#forward(options, (store, token) => store.call(call, { ...options, token }));
+    if (remote !== undefined) return remote;
     const { method } = call;
     const handler = this.handlers.get(method);
     if (handler === undefined) throw new AgentError("unknown-method", { message: `rpc: can't find method ${method}` });
@@ -62,16 +60,22 @@ export class ServerRpc implements Rpc {
   }
 
   async callForList<Item, Reply>(call: ListCall<Item, Reply>, options: ReadOptions): Promise<Reply> {
-    const { datacenter, datacenters } = this.#options;
-    if (options.datacenter && options.datacenter !== datacenter) {
-      const token = await tokenForRemote(this.acl, options.token);
-      return datacenters.store(options.datacenter).callForList(call, { ...options, token });
-    }
+    const remote = this.#forward(options, (store, token) => store.callForList(call, { ...options, token }));
+    if (remote !== undefined) return remote;
     const fields = await this.call(
       readCall(call.method, call.args, (reply) => new Fields(reply)),
       options,
     );
     return call.result(fields.list(call.field).map(call.decodeItem), fields);
+  }
+
+  /** Sends a call to another datacenter. Returns undefined if the call is for this one. */
+  #forward<Reply>(
+    { datacenter, token }: Partial<ReadOptions>,
+    send: (store: ReturnType<Datacenters["store"]>, token: string) => Promise<Reply>,
+  ): Promise<Reply> | undefined {
+    if (!datacenter || datacenter === this.#options.datacenter) return undefined;
+    return tokenForRemote(this.acl, token).then((remoteToken) => send(this.#options.datacenters.store(datacenter), remoteToken));
   }
 
   callMember(member: string, request: Bytes): Promise<CallOutcome> {

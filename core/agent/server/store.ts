@@ -35,7 +35,7 @@ import type { Sessions } from "../leader/sessions.ts";
 import { ReadBarrier, readTimeout } from "./read-barrier.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 import { WriteReceiver, WriteSender } from "./large-writes.ts";
-import { forwardedPrefix, LeaderForwarder, mayTryAgain } from "./forward.ts";
+import { type CancelMode, forwardedPrefix, LeaderForwarder, mayTryAgain } from "./forward.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
 import type { PeerRequests, ServerRequest } from "./peer-requests.ts";
 import { QueryCache } from "./blocking-queries.ts";
@@ -124,7 +124,6 @@ export class ServerStore implements StoreApi {
   ): Promise<{ meta: ReadMeta; answer: Answers[Kind] }> {
     const remote = this.#remote(options.datacenter);
     if (remote !== undefined) return remote.read<Kind>(query, options);
-    for (const prerequisite of this.#prerequisites) if (prerequisite.blocks(query)) await prerequisite.prepare();
     return this.#options.metrics.timed(query, this.#options.clock, this.#read<Kind>(query, options, view));
   }
 
@@ -133,7 +132,7 @@ export class ServerStore implements StoreApi {
     { consistency, cancel }: ReadOptions,
     view: CatalogView | undefined,
   ): Promise<{ meta: ReadMeta; answer: Answers[Kind] }> {
-    await this.fresh(consistency, cancel);
+    await this.#prepareRead(query, consistency, { cancel, at: "soon" });
     const source: Pick<CatalogView, "isLong" | "evaluate"> = view ?? this.#options.catalog;
     if (source.isLong(query)) return this.#readLong<Kind>(query, consistency, cancel, view);
     const { index, answer, isFiltered } = source.evaluate<Kind>(query);
@@ -170,37 +169,14 @@ export class ServerStore implements StoreApi {
     return { meta: this.#metaFor(consistency, meta), answer: rendered.answer };
   }
 
-  readNow<Kind extends QueryKind>(
-    query: QueryOf<Kind>,
-    consistency: Consistency,
-  ): { meta: ReadMeta; answer: Answers[Kind] } | undefined {
-    return this.viewNow<Kind>(query, consistency);
-  }
-
-  /** Like `readNow`, of the catalog or of a view of it. */
-  viewNow<Kind extends QueryKind>(
-    query: QueryOf<Kind>,
-    consistency: Consistency,
-    catalog: Pick<CatalogView, "isLong" | "evaluate"> = this.#options.catalog,
-  ): { meta: ReadMeta; answer: Answers[Kind] } | undefined {
-    if (!this.isFresh(consistency)) return undefined;
-    if (this.#blocks(query)) return undefined;
-    // Only the rendering of a node's services takes long.
-    if (query.kind !== "nodeServices" && catalog.isLong(query)) return undefined;
-    const { index, answer, isFiltered } = catalog.evaluate<Kind>(query);
-    this.#noteQuery(query, answer);
-    return { meta: filteredIf(isFiltered, this.meta(index)), answer };
-  }
-
   async readShared<Kind extends QueryKind, Rendered extends object>(
     request: SharedRead<Kind, Rendered>,
     blocking?: Blocking,
   ): Promise<Shared<Rendered>> {
     const remote = this.#remote(request.options.datacenter);
     if (remote !== undefined) return remote.readShared(request, blocking);
-    for (const prerequisite of this.#prerequisites) if (prerequisite.blocks(request.query)) await prerequisite.prepare();
     const at = blocking !== undefined && blocking.minIndex > 0 ? "once" : "soon";
-    await this.#readBarrier.reach(request.options.consistency, { cancel: blocking?.cancel, at });
+    await this.#prepareRead(request.query, request.options.consistency, { cancel: blocking?.cancel, at });
     const shared = await this.#options.queryCache.read(request, blocking);
     // The change that ended the wait may be the first of several that belong together.
     if (at === "once" && this.#blocks(request.query)) return this.readShared(request, { ...blocking, minIndex: 0, wait: 0 });
@@ -210,6 +186,12 @@ export class ServerStore implements StoreApi {
 
   sharedNow<Rendered extends object>(key: string, consistency: Consistency): Shared<Rendered> | undefined {
     return this.isFresh(consistency) ? this.#options.queryCache.now<Rendered>(key, this.#blocks) : undefined;
+  }
+
+  /** Waits for the prerequisites of a query, and then until the catalog is fresh enough. */
+  async #prepareRead(query: Query, consistency: Consistency, ends: CancelMode): Promise<void> {
+    for (const prerequisite of this.#prerequisites) if (prerequisite.blocks(query)) await prerequisite.prepare();
+    await this.#readBarrier.reach(consistency, ends);
   }
 
   readonly #blocks = (query: Query): boolean => {

@@ -13,6 +13,7 @@ import type { Tables } from "../tables/tables.ts";
 import { idPrefixKey } from "../model/uuid.ts";
 import { topics } from "../tables/watch.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
+import { markStable } from "../model/memoize-by-row.ts";
 
 const nodeRows: Selectable<NodeRecord> = {
   fields: nodeFields,
@@ -78,7 +79,7 @@ function* summarizedNames(tables: Tables): Steps<readonly ServiceName[]> {
     if (name.summary !== undefined) continue;
     // The index ignores case, so this finds the instances of all spellings.
     for (const summary of yield* summaries(tables.services.by("name", caseInsensitiveKey(name.service))))
-      (tables.serviceNames.get(summary.item.service) as ServiceName).summary = summary;
+      (tables.serviceNames.get(summary.item.service) as ServiceName).summary = { ...summary, item: markStable(summary.item) };
     yield;
   }
   return names;

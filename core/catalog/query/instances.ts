@@ -144,8 +144,7 @@ function* checkedInstancesOf(
 ): Steps<readonly CheckedInstance[]> {
   // An invalid filter is refused even without rows.
   if (rows.length === 0 && !query.filter) return [];
-  const reuse = tables.recentInstances.of(caseInsensitiveKey(query.through ?? "", query.service), rows.length);
-  const instances = yield* tagged(tables, rows, query, resultFilter, (instance) => reuse(withChecks(tables, instance)));
+  const instances = yield* tagged(tables, rows, query, resultFilter, (instance) => withChecks(tables, instance));
   const selected = yield* select(tables, instances, query, { fields: checkedInstanceFields, nodeOf, isShown }, resultFilter);
   return byHealth(selected, query);
 }

@@ -20,7 +20,6 @@ import type { CaRecord } from "../model/ca-records.ts";
 import type { AutopilotRecord, CheckRecord, LeaderTime, NodeRecord, ServiceRecord, SessionRecord } from "../model/records.ts";
 import { configEntryTable, intentionTable, preparedQueryTable } from "./connect-tables.ts";
 import { ServiceNames } from "./service-names.ts";
-import { RecentInstances } from "./recent-instances.ts";
 import { SharedRows } from "./shared-rows.ts";
 import { caseInsensitiveKey, Table } from "./table.ts";
 import { idKey } from "../model/uuid.ts";
@@ -107,7 +106,6 @@ export class Tables {
   readonly #watches: Watches;
   #isFrozen = false;
   #sharedRows = new SharedRows();
-  #recentInstances = new RecentInstances();
 
   constructor(watches: Watches) {
     this.#watches = watches;
@@ -222,7 +220,6 @@ export class Tables {
     copy.#indexes = this.#indexes.clone();
     copy.#kvIndex = this.#kvIndex;
     copy.#sharedRows = this.#sharedRows;
-    copy.#recentInstances = this.#recentInstances;
     copy.#isFrozen = true;
     return copy;
   }
@@ -230,11 +227,6 @@ export class Tables {
   /** The same for these tables and all their frozen copies. */
   get sharedRows(): SharedRows {
     return this.#sharedRows;
-  }
-
-  /** The same for these tables and all their frozen copies. */
-  get recentInstances(): RecentInstances {
-    return this.#recentInstances;
   }
 
   /** True for a copy that {@link frozen} made. */

@@ -7,20 +7,14 @@ import type { ItemOf } from "../../catalog/model/queries.ts";
 import { Fields, textsOf } from "../../codec/fields.ts";
 import { DecodedMap, decode, type Encodable, Encoded, encode, encodeAll, type Value } from "../../codec/msgpack.ts";
 import { type Bytes, compareAsUtf8, equalBytes } from "../../types/bytes.ts";
+import { markStable, memoizeByRow } from "../../catalog/model/memoize-by-row.ts";
 
 type Entry = ItemOf<"services">;
 
-/** The catalog keeps the same object for a service until one of its instances changes. */
-const encoded = new WeakMap<Entry, readonly Encodable[]>();
-
 /** Returns the key and the value. */
-export function encodeServiceEntry(entry: Entry): readonly Encodable[] {
-  const known = encoded.get(entry);
-  if (known !== undefined) return known;
-  const pair = [new Encoded([encodeAll(entry.service, entry.tags)])];
-  encoded.set(entry, pair);
-  return pair;
-}
+export const encodeServiceEntry: (entry: Entry) => readonly Encodable[] = memoizeByRow(({ service, tags }: Entry) => [
+  new Encoded([encodeAll(service, tags)]),
+]);
 
 /** An entry is used only for the same bytes, so it does not matter whose reply it came from. */
 const decoded = new Map<string, { readonly bytes: Bytes; readonly entry: Entry }>();
@@ -44,7 +38,7 @@ function decodeEntry(service: string, bytes: Bytes): Entry {
   const entry = { service, tags: [...textsOf(decode(bytes), "Services")].sort(compareAsUtf8) };
   const replaced = decoded.get(service);
   decodedBytes += bytes.length + (replaced === undefined ? service.length + overheadBytes : -replaced.bytes.length);
-  if (decodedBytes <= decodedBytesMax) decoded.set(service, { bytes: new Uint8Array(bytes), entry });
+  if (decodedBytes <= decodedBytesMax) decoded.set(service, { bytes: new Uint8Array(bytes), entry: markStable(entry) });
   else {
     decoded.clear();
     decodedBytes = 0;

@@ -41,6 +41,7 @@ import { rendered } from "../shared.ts";
 import { translation } from "./translate.ts";
 import { discoveryRead, readInstances, readMerging, readSelection, requiredName } from "./selection.ts";
 import { rejected } from "../../../core/types/errors.ts";
+import { memoizeByRow } from "../../../core/catalog/model/memoize-by-row.ts";
 
 export function catalogRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;
@@ -115,17 +116,10 @@ function services(context: ApiContext, request: HttpRequest, parameters: ReadPar
   });
 }
 
-/** The store returns the same object for a service until one of its instances changes. */
-const writtenServices = new WeakMap<ItemOf<"services">, string>();
-
-function serviceTagsJson(entry: ItemOf<"services">): string {
-  const known = writtenServices.get(entry);
-  if (known !== undefined) return known;
-  // `join` makes one flat string, where a template would keep its parts alive.
-  const json = [jsonString(entry.service), jsonStrings(entry.tags)].join(":");
-  writtenServices.set(entry, json);
-  return json;
-}
+/** `join` makes one flat string, where a template would keep its parts alive. */
+const serviceTagsJson = memoizeByRow(({ service, tags }: ItemOf<"services">) =>
+  [jsonString(service), jsonStrings(tags)].join(":"),
+);
 
 function instances(
   context: ApiContext,

@@ -10,6 +10,7 @@ import { HttpError } from "../reply.ts";
 import { checkedInstanceJson, checkJson } from "../shapes.ts";
 import { translation } from "./translate.ts";
 import { discoveryRead, readInstances, readSelection, requiredName } from "./selection.ts";
+import { memoizeByRow } from "../../../core/catalog/model/memoize-by-row.ts";
 
 type Kind = "nodeChecks" | "serviceChecks" | "checksInState";
 
@@ -94,18 +95,7 @@ function instances(
   });
 }
 
-/** A materialized view, or the catalog, freezes the instances that it keeps until they change. */
-const jsonOfInstance = new WeakMap<CheckedInstance, string>();
-
-function instanceJson(instance: CheckedInstance): string {
-  if (!Object.isFrozen(instance)) return checkedInstanceJson(instance);
-  let json = jsonOfInstance.get(instance);
-  if (json === undefined) {
-    json = checkedInstanceJson(instance);
-    jsonOfInstance.set(instance, json);
-  }
-  return json;
-}
+const instanceJson = memoizeByRow<CheckedInstance, string>(checkedInstanceJson);
 
 function readPassing(request: HttpRequest): boolean {
   if (!request.query.has("passing")) return false;

@@ -22,7 +22,7 @@ import { kvWrite } from "./kv-write.ts";
 import { limit } from "./limit.ts";
 import { memory } from "./memory.ts";
 import { productionAgent } from "./production/agent.ts";
-import { productionCluster } from "./production/cluster.ts";
+import { productionCluster, productionRestricted, productionServers } from "./production/cluster.ts";
 import { productionConnect } from "./production/connect.ts";
 import { scale as atScale } from "./scale.ts";
 import type { FamilyName } from "./side-by-side.ts";
@@ -32,6 +32,8 @@ import { watch } from "./watch.ts";
 
 const families: Readonly<Record<FamilyName, (terms: Terms) => AsyncGenerator<Figure>>> = {
   "production-cluster": productionCluster,
+  "production-servers": productionServers,
+  "production-restricted": productionRestricted,
   "production-agent": productionAgent,
   "production-connect": productionConnect,
   "kv-write": kvWrite,

@@ -19,8 +19,9 @@ import type { Terms } from "./terms.ts";
 import { plot } from "./plot.ts";
 import { instancesPerNode, nodesAtScaleOne } from "./production/catalog.ts";
 
+const scaled = ["production-cluster", "production-servers", "production-restricted", "production-agent"] as const;
 /** The parts of the family `production`. Each is a measurement of its own. */
-const production = ["production-cluster", "production-agent", "production-connect"] as const;
+const production = [...scaled, "production-connect"] as const;
 const families = [
   ...production,
   "kv-write",
@@ -176,7 +177,7 @@ else subjects.push({ name: peerName, command: peer.path, environment: { CONSUL_R
 
 /** `prefix` begins the names of the figures. */
 function measurementsOf(family: FamilyName): { family: FamilyName; scale: number; prefix: string }[] {
-  if (!["production-cluster", "production-agent", "scale"].includes(family)) return [{ family, scale: 1, prefix: "" }];
+  if (![...scaled, "scale"].includes(family)) return [{ family, scale: 1, prefix: "" }];
   return (family === "scale" ? (scales ?? [1]) : productionScales).map((scale) => ({
     family,
     scale,

@@ -11,7 +11,6 @@ function setUp(rpcRate: number, rpcMaxBurst: number) {
   const answer = { meta: { index: 1, knownLeader: true, lastContact: 0 }, answer: [], rendered: {} };
   const store = {
     read: () => Promise.resolve(asked.push("read") && answer),
-    readNow: () => asked.push("readNow") && answer,
     readShared: () => Promise.resolve(asked.push("readShared") && answer),
     sharedNow: () => asked.push("sharedNow") && answer,
     write: () => Promise.resolve(asked.push("write") && { kind: "done" }),
@@ -28,18 +27,16 @@ describe("an agent's requests to the catalog", () => {
 
   it("that are unlimited go through, also by the short way", async () => {
     const { asked, limited } = setUp(Number.POSITIVE_INFINITY, 0);
-    limited.readNow(query, "default");
     limited.sharedNow("key", "default");
     await limited.read(query, { consistency: "default" });
     await limited.readShared({ key: "k", query, options: { consistency: "default" }, render: () => ({}) });
     await limited.write({ kind: "barrier" });
     await limited.renewSession("id");
-    assert.deepEqual(asked, ["readNow", "sharedNow", "read", "readShared", "write", "renewSession"]);
+    assert.deepEqual(asked, ["sharedNow", "read", "readShared", "write", "renewSession"]);
   });
 
   it("that are limited are counted once each, and refused beyond the burst until time has passed", async () => {
     const { asked, clock, limited } = setUp(1, 2);
-    assert.equal(limited.readNow(query, "default"), undefined);
     assert.equal(limited.sharedNow("key", "default"), undefined);
     await limited.read(query, { consistency: "default" });
     await limited.write({ kind: "barrier" });

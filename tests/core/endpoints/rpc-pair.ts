@@ -76,7 +76,6 @@ export function catalogStore(clock: Clock): CatalogStore {
       const found = catalog.evaluate(query);
       return { meta: meta(found.index), answer: found.answer as never };
     },
-    readNow: () => undefined,
     async readShared(request, blocking) {
       check(request.options);
       return shared.read(request, blocking);

@@ -15,15 +15,10 @@ function world(waitersMax?: number) {
   const waiters: Waiters<Entry, WaitOptions, string> = new Waiters({
     clock,
     waitersMax,
-    onDue: (now) => {
-      for (let late = waiters.late(now); late !== undefined; late = waiters.late(now)) {
-        waiters.free(late);
-        late.resolve(`late at ${now}`);
-      }
-    },
+    onDue: (waiter, now) => waiters.resolve(waiter, `late at ${now}`),
     onCancelled: () => {},
   });
-  const add = (deadline: number, cancel?: CancelSource): Promise<string> => waiters.add(entry, { deadline, cancel });
+  const add = (deadline: number, cancel?: CancelSource): Promise<string> => waiters.add(entry, { minIndex: 0, deadline, cancel });
   const left = (): readonly number[] => [waiters.size, entry.waiters.size];
   return { clock, entry, waiters, add, left };
 }

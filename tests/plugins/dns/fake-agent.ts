@@ -75,12 +75,6 @@ class FakeStore {
     return { meta: { index: 1, knownLeader: true, lastContact: this.lastContact }, answer: this.#evaluate(query) };
   }
 
-  readNow<Kind extends QueryKind>(query: QueryOf<Kind>) {
-    if (this.failure !== undefined) throw this.failure;
-    if (!this.local) return undefined;
-    return { meta: { index: 1, knownLeader: true, lastContact: this.lastContact }, answer: this.#evaluate(query) };
-  }
-
   async readShared<Kind extends QueryKind, Rendered extends object>(
     request: SharedRead<Kind, Rendered>,
   ): Promise<Shared<Rendered>> {
@@ -91,7 +85,7 @@ class FakeStore {
   }
 
   sharedNow<Rendered extends object>(key: string): Shared<Rendered> | undefined {
-    const rendered = this.local ? this.#shared.get(key) : undefined;
+    const rendered = this.local && this.failure === undefined ? this.#shared.get(key) : undefined;
     return rendered === undefined
       ? undefined
       : { meta: { index: 1, knownLeader: true, lastContact: this.lastContact }, rendered: rendered as Rendered };

@@ -6,13 +6,14 @@ import { settingsOf } from "../../../plugins/dns/settings.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { nodeRecord, serviceRecord } from "./fake-agent.ts";
 import { bench } from "./script.ts";
+import { markStable } from "../../../core/catalog/model/memoize-by-row.ts";
 
 const { config } = bench().agent.agent;
 const view = { datacenter: "dc1", ttl: 0, settings: settingsOf(config) };
 
 function instanceAt(address: string): CheckedInstance {
   const service = serviceRecord({ node: "a", service: "web", id: "web", address, port: 80 });
-  return Object.freeze({ node: nodeRecord({ node: "a", address: "127.0.0.1" }), service, checks: [] });
+  return markStable({ node: nodeRecord({ node: "a", address: "127.0.0.1" }), service, checks: [] });
 }
 
 describe("the records of an unchanged instance", () => {

@@ -88,17 +88,18 @@ describe("instances of a service", () => {
     assert.equal((await ask(on, "web.service.consul")).answers?.length, 1);
   });
 
-  it("that do not exist are not remembered", async () => {
+  it("DNS marks the results for missing services and nodes as negative, so that a server caches few", async () => {
     const on = withInstances(1);
-    let shared = 0;
+    const negative: string[] = [];
     const { store } = on.agent;
     const readShared = store.readShared.bind(store);
-    store.readShared = (request) => {
-      shared++;
-      return readShared(request);
+    store.readShared = async (request) => {
+      const result = await readShared(request);
+      if (request.isNegative?.(result.rendered)) negative.push(request.query.kind);
+      return result;
     };
-    for (let at = 0; at < 50; at++) await ask(on, `random${at}.service.consul`);
-    assert.equal(shared, 0);
+    for (const name of ["web.service", "none.service", "none.node"]) await ask(on, `${name}.consul`);
+    assert.deepEqual(negative, ["checkedInstances", "nodeServices"]);
   });
 
   it("get what a reload configured", async () => {

@@ -95,6 +95,7 @@ describe("the DNS plugin", () => {
     assert.equal(port, 8600);
     assert.ok(bench.datagrams.sockets.has(8600) && bench.streams.listening.has(8600));
     bench.datagrams.deliver(port, client, encodeQuery("web.service.consul", "A"));
+    await settle();
     const [sent] = bench.datagrams.sent;
     assert.deepEqual(sent?.to, client);
     assert.deepEqual(printReply(sent?.payload as Bytes), webAnswer);

@@ -109,6 +109,7 @@ describe("a question that was answered before", () => {
     }
     store.nodes.push(nodeRecord({ node: "node-b", address: "127.9.9.9" }));
     store.services.push(serviceRecord({ node: "node-b", service: "db" }));
+    store.changed();
     for (const packet of packets) assert.match(printReply(await answer(on, packet)).join(), /127\.9\.9\.9/);
   });
 

@@ -188,7 +188,6 @@ function createStore({ catalog, shared, clock, apply, isLeading }: StoreParts): 
       const { index, answer } = catalog.evaluate<Kind>(query);
       return { meta: { index, knownLeader: true, lastContact: 0 }, answer: answer as Answers[Kind] };
     },
-    readNow: () => undefined,
     async readShared<Kind extends QueryKind, Rendered extends object>(request: SharedRead<Kind, Rendered>, blocking?: Blocking) {
       check(request.options);
       return shared.read(request, blocking);

@@ -104,7 +104,9 @@ class SubscribeHandlers {
     await store.fresh(consistency, cancel);
     const caller = await acl.resolve(token, cancel);
     const permissions = permissionsOf(caller, subject);
-    const meta = (await this.#subscribedMeta(keyOf(subject, caller))) ?? (await this.#metaOf(subject, caller, { token, cancel }));
+    const meta =
+      (await this.#subscribedMeta(keyOf(subject, caller, permissions))) ??
+      (await this.#metaOf(subject, permissions, { token, cancel }));
     const fresh = consistency === "stale" ? meta : { ...meta, knownLeader: true, lastContact: 0 };
     return encodeServiceIndex({ meta: fresh, permissions });
   }
@@ -129,14 +131,14 @@ class SubscribeHandlers {
       sent = { index: progress === undefined ? 0 : index, isFiltered: isFiltered(), permissions };
       return push(encodeEvents(changes, sent));
     };
-    const key = keyOf(subject, caller);
+    const key = keyOf(subject, caller, permissions);
     let ownMeta: (() => Promise<ReadMeta | undefined>) | undefined;
     const served = this.#subscriptions.serve(subject, caller, {
       cancel,
       instances: async (instances) => (instances.length === 0 ? undefined : send(instances, 0)),
       endOfSnapshot: async (instances, index, sinceSnapshot) => {
         // The feed's index counts hidden instances, and misses changes that touched none.
-        const meta = await this.#metaOf(subject, caller, { token, cancel });
+        const meta = await this.#metaOf(subject, permissions, { token, cancel });
         progress = sinceSnapshot;
         // All views with these permissions must have the index that Health.ServiceIndex tells.
         const known = ((await this.#subscribedMeta(key)) ?? meta).index;
@@ -173,12 +175,12 @@ class SubscribeHandlers {
   /** The metadata that the caller would get with the instances from this server. */
   async #metaOf(
     subject: Subject,
-    caller: Caller,
+    permissions: string,
     { token, cancel }: { readonly token: string; readonly cancel: Cancel },
   ): Promise<ReadMeta> {
     const { store, catalog, aclStore } = this.#options;
     const query = queryOf(subject);
-    if (permissionsOf(caller, subject) === readsEverything) return store.meta(catalog.instances.indexOf(query));
+    if (permissions === readsEverything) return store.meta(catalog.instances.indexOf(query));
     const options: ReadOptions = { consistency: "stale", token };
     const request = { key: readKey(query, options, ["index"]), query, options, render: () => ({}), renderLong: skipAll };
     return (await aclStore.readShared(request, { minIndex: 0, wait: 0, cancel })).meta;
@@ -205,13 +207,8 @@ function permissionsOf({ authorizer }: Caller, subject: Subject): string {
   return seesAll(authorizer, requiredPermissions(queryOf(subject), false)) ? readsEverything : authorizer.id;
 }
 
-function keyOf(subject: Subject, caller: Caller): string {
-  return JSON.stringify([
-    subject.service,
-    subject.isMesh,
-    permissionsOf(caller, subject),
-    caller.accessor === anonymous.accessor,
-  ]);
+function keyOf(subject: Subject, caller: Caller, permissions: string): string {
+  return JSON.stringify([subject.service, subject.isMesh, permissions, caller.accessor === anonymous.accessor]);
 }
 
 function* skipAll(items: Iterable<unknown>): Steps<object> {

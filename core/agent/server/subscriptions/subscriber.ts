@@ -145,9 +145,10 @@ export class Subscriber {
         let index = this.#lastSent;
         for (let update = this.#position.next; update !== undefined; update = update.next)
           index = latestOf(update.changes.filter(this.#sees), index);
-        return index;
+        await this.#findHidden();
+        return this.#ended.aborted ? undefined : index;
       },
-      isFiltered: () => this.#isFiltered(),
+      isFiltered: () => this.#hidden !== undefined,
     };
   }
 
@@ -157,15 +158,18 @@ export class Subscriber {
     return isVisible;
   };
 
-  /** Searches the feed only after a hidden instance has left it. */
-  #isFiltered(): boolean {
-    if (this.#hidden === undefined) return false;
-    const { instances } = this.#feed;
-    const known = instances.get(keyOf(this.#hidden));
-    if (known !== undefined && !this.#sees(known)) return true;
-    for (const instance of instances.values()) if (!this.#sees(instance)) return true;
+  /** Searches the feed in turns for another hidden instance, if the known one has left it. */
+  async #findHidden(): Promise<void> {
+    const [last, { instances }, { turns }] = [this.#hidden, this.#feed, this.#options];
+    const known = last && instances.get(keyOf(last));
+    if (last === undefined || (known !== undefined && !this.#sees(known))) return;
+    for (const instance of instances.values()) {
+      if (!this.#sees(instance)) return;
+      if (turns.over) await turns.next();
+      // Another search has finished meanwhile, or has begun for a later change.
+      if (this.#hidden !== last || this.#ended.aborted) return;
+    }
     this.#hidden = undefined;
-    return false;
   }
 
   async #sendNext(): Promise<void> {
@@ -175,6 +179,7 @@ export class Subscriber {
     const seen = changes.filter(this.#sees);
     this.#position = update;
     this.#lastSent = latestOf(seen, this.#lastSent);
+    if (this.#hidden !== undefined) await this.#sent(this.#findHidden());
     for (const write of this.#writer.update(seen.length === changes.length ? changes : seen, { before, index }))
       await this.#sent(write);
   }

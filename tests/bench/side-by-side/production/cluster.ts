@@ -8,8 +8,8 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { RunningAgent } from "../../../support/program.ts";
 import type { Figure } from "../figures.ts";
 import type { Terms } from "../terms.ts";
-import { inventCatalog, type Service, seeded } from "./catalog.ts";
-import { type Deployment, deploy, fill, raftOf } from "./deployment.ts";
+import { type Catalog, inventCatalog, type Service, seeded } from "./catalog.ts";
+import { type Deployment, deploy, fill, raftOf, type Variant } from "./deployment.ts";
 import { call } from "./http.ts";
 import { figure, Meter, peakOf, probeStalls, spread, sum } from "./meters.ts";
 import { becomes, evenly, inParallel } from "./pace.ts";
@@ -20,6 +20,7 @@ import { Watchers } from "./watchers.ts";
 const daySeconds = 30;
 /** A change that a watcher has not seen this long after the day counts as missed. */
 const lateSecondsMax = 20;
+const watchersAt = (scale: number): number => Math.round(3000 * Math.min(1, scale));
 
 export async function* productionCluster({ command, scale, seed }: Terms): AsyncGenerator<Figure> {
   const random = seeded(seed);
@@ -32,7 +33,7 @@ export async function* productionCluster({ command, scale, seed }: Terms): Async
   const { servers, clients, agents, firstTerm } = deployment;
   const watchers = new Watchers(traffic);
   const starting = new Meter(agents);
-  await watchers.start(deployment, catalog.services, Math.round(3000 * Math.min(1, scale)));
+  await watchers.start(deployment, catalog.services, watchersAt(scale));
   await pause(2000);
   const started = starting.stop();
   yield figure("watchers start: CPU of the servers", "s", started.cpu(...servers) / 1000);
@@ -52,13 +53,52 @@ export async function* productionCluster({ command, scale, seed }: Terms): Async
   yield* traffic.failures();
 }
 
+/** The day with all watchers and requests at two followers. */
+export function productionServers(terms: Terms): AsyncGenerator<Figure> {
+  return variantDay("at servers", terms, () => ({ serverTargets: 2 }));
+}
+
+/** The day with tokens that may not read one rack's nodes, at a follower and a client agent. */
+export function productionRestricted(terms: Terms): AsyncGenerator<Figure> {
+  return variantDay("restricted tokens", terms, ({ nodes }) => ({
+    serverTargets: 1,
+    hiddenNodes: nodes.filter(({ Meta }) => Meta["rack"] === "rack-0").map(({ Node }) => Node),
+  }));
+}
+
+async function* variantDay(
+  name: string,
+  { command, scale, seed }: Terms,
+  variantOf: (catalog: Catalog) => Variant,
+): AsyncGenerator<Figure> {
+  const random = seeded(seed);
+  const catalog = inventCatalog(random, scale);
+  const deployment = await deploy(command, variantOf(catalog));
+  const traffic = new Traffic(deployment, catalog, random);
+  const watchers = new Watchers(traffic);
+  async function* figures(): AsyncGenerator<Figure> {
+    yield* fill(deployment, catalog);
+    await warmUp(traffic);
+    await watchers.start(deployment, catalog.services, watchersAt(scale));
+    await pause(2000);
+    yield* day(deployment, traffic, watchers);
+    watchers.stop();
+    yield* traffic.failures();
+  }
+  for await (const one of figures()) yield { ...one, name: `${name}, ${one.name}` };
+}
+
+/** Warms up code, connections and tokens. */
+async function warmUp(traffic: Traffic): Promise<void> {
+  await inParallel({ width: 4, count: 600 }, (at) => (at % 2 === 1 ? traffic.lookUp() : traffic.read()));
+}
+
 /** The CPU time for one request of each kind, while nothing else happens. */
 async function* alone({ servers, clients, agents, tokens }: Deployment, traffic: Traffic): AsyncGenerator<Figure> {
   const client = (at: number) => clients[at % 2] as RunningAgent;
   const largest = async (at: number) =>
     traffic.succeeded("read", await call(client(at), "GET", "/v1/health/service/svc-1?stale", { token: tokens[at] as string }));
-  // Warms up code, connections and tokens.
-  await inParallel({ width: 4, count: 600 }, (at) => (at % 2 === 1 ? traffic.lookUp() : traffic.read()));
+  await warmUp(traffic);
   for (const [name, count, job] of [
     ["one DNS question", 800, (at: number) => traffic.lookUp(client(at))],
     ["one health read", 400, (at: number) => traffic.read(client(at))],

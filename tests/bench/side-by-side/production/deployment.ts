@@ -15,6 +15,10 @@ export interface Deployment {
   readonly servers: readonly [RunningAgent, RunningAgent, RunningAgent];
   readonly clients: readonly [RunningAgent, RunningAgent];
   readonly agents: readonly RunningAgent[];
+  /** The two agents that get the requests of applications. */
+  readonly targets: readonly [RunningAgent, RunningAgent];
+  /** The nodes that `tokens` may not read. */
+  readonly hiddenNodes: ReadonlySet<string>;
   /** Each has the identity of another service. */
   readonly tokens: readonly string[];
   /** The token that may change the whole catalog. */
@@ -22,7 +26,13 @@ export interface Deployment {
   readonly firstTerm: number;
 }
 
-export async function deploy(command: string): Promise<Deployment> {
+export interface Variant {
+  /** How many of the two targets are followers instead of client agents. */
+  readonly serverTargets?: 0 | 1 | 2;
+  readonly hiddenNodes?: readonly string[];
+}
+
+export async function deploy(command: string, { serverTargets = 0, hiddenNodes = [] }: Variant = {}): Promise<Deployment> {
   const site = new Site(command);
   const joining = { retry_join: [1, 2, 3].map((host) => site.addressOf(host)) };
   const server = (host: number) => site.start(host, "server", { bootstrap_expect: 3, ...joining });
@@ -38,15 +48,19 @@ export async function deploy(command: string): Promise<Deployment> {
   const firstTerm = (await raftOf(leader)).term;
 
   const create = async (token: object) => (await must<{ SecretID: string }>(leader, "PUT", "/v1/acl/token", token)).SecretID;
+  const denials = hiddenNodes.map((node) => `node "${node}" { policy = "deny" }`).join("\n");
+  if (denials !== "") await must(leader, "PUT", "/v1/acl/policy", { Name: "hide", Rules: denials });
+  const policies = denials === "" ? {} : { Policies: [{ Name: "hide" }] };
   const tokens: string[] = [];
   await inParallel({ width: 8, count: 500 }, async (at) => {
-    tokens[at] = await create({ ServiceIdentities: [{ ServiceName: `svc-${at + 1}` }] });
+    tokens[at] = await create({ ServiceIdentities: [{ ServiceName: `svc-${at + 1}` }], ...policies });
   });
   const rules = 'node_prefix "node-" { policy = "write" }\nservice_prefix "svc-" { policy = "write" }';
   await must(leader, "PUT", "/v1/acl/policy", { Name: "deploy", Rules: rules });
   const deployer = await create({ Policies: [{ Name: "deploy" }] });
-  for (const client of clients) await must(client, "PUT", "/v1/agent/token/default", { Token: tokens[0] });
-  return { site, servers, clients, agents, tokens, deployer, firstTerm };
+  const targets = [serverTargets > 0 ? servers[1] : clients[0], serverTargets > 1 ? servers[2] : clients[1]] as const;
+  for (const target of targets) await must(target, "PUT", "/v1/agent/token/default", { Token: tokens[0] });
+  return { site, servers, clients, agents, targets, hiddenNodes: new Set(hiddenNodes), tokens, deployer, firstTerm };
 }
 
 /** Registers the catalog, in transactions of two nodes. */

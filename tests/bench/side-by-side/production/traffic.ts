@@ -1,4 +1,4 @@
-/** The requests of applications. All go through a client agent, and failures are counted. */
+/** The requests of applications. All go to the deployment's targets, and failures are counted. */
 import type { RunningAgent } from "../../../support/program.ts";
 import type { Figure } from "../figures.ts";
 import {
@@ -23,7 +23,7 @@ const stride = 7919;
 export class Traffic {
   /** Milliseconds that each successful request took. */
   readonly times = { write: [] as number[], DNS: [] as number[], read: [] as number[] };
-  /** Called before each change, with a text that the service's health will contain after it. */
+  /** Called before each visible change, with a text that the service's health will then contain. */
   onChange: (service: Service, mark: string) => void = () => {};
   readonly #deployment: Deployment;
   readonly #random: Random;
@@ -41,18 +41,18 @@ export class Traffic {
     this.#popular = zipf(random, catalog.popular);
   }
 
-  async lookUp(client: RunningAgent = this.#anyClient()): Promise<void> {
+  async lookUp(target: RunningAgent = this.#anyTarget()): Promise<void> {
     const began = performance.now();
     const name = `${this.#popular().name}.service.consul`;
-    if (await this.#resolver.ask(client, name, this.#random() < 0.8 ? "A" : "SRV"))
+    if (await this.#resolver.ask(target, name, this.#random() < 0.8 ? "A" : "SRV"))
       this.times.DNS.push(performance.now() - began);
     else this.#unanswered++;
   }
 
-  async read(client: RunningAgent = this.#anyClient()): Promise<void> {
+  async read(target: RunningAgent = this.#anyTarget()): Promise<void> {
     const began = performance.now();
     const path = `/v1/health/service/${this.#popular().name}?passing`;
-    const answer = await call(client, "GET", path, { token: pick(this.#random, this.#deployment.tokens) });
+    const answer = await call(target, "GET", path, { token: pick(this.#random, this.#deployment.tokens) });
     if (this.succeeded("read", answer)) this.times.read.push(performance.now() - began);
   }
 
@@ -61,7 +61,7 @@ export class Traffic {
     const at = (this.#changes * stride) % this.#instances.length;
     const old = this.#instances[at] as Instance;
     const mark = `mark-${++this.#changes};`;
-    this.onChange(old.service, mark);
+    if (!this.#deployment.hiddenNodes.has(old.node.Node)) this.onChange(old.service, mark);
     if (this.#changes % 5 !== 0) {
       const check = { ...checksOf(old)[0], Status: this.#changes % 2 === 1 ? "warning" : "passing", Output: mark };
       return this.#write("register", old, { SkipNodeUpdate: true, Check: check });
@@ -91,11 +91,11 @@ export class Traffic {
   async #write(verb: "register" | "deregister", { node }: Instance, fields: object): Promise<void> {
     const began = performance.now();
     const body = { Node: node.Node, Address: node.Address, ...fields };
-    const answer = await call(this.#anyClient(), "PUT", `/v1/catalog/${verb}`, { token: this.#deployment.deployer, body });
+    const answer = await call(this.#anyTarget(), "PUT", `/v1/catalog/${verb}`, { token: this.#deployment.deployer, body });
     if (this.succeeded("write", answer)) this.times.write.push(performance.now() - began);
   }
 
-  #anyClient(): RunningAgent {
-    return pick(this.#random, this.#deployment.clients);
+  #anyTarget(): RunningAgent {
+    return pick(this.#random, this.#deployment.targets);
   }
 }

@@ -1,4 +1,4 @@
-/** Blocking queries at the client agents, and the time that a change takes to reach them. */
+/** Blocking queries of applications, and the time that a change takes to reach them. */
 import { setMaxListeners } from "node:events";
 import { setTimeout as pause } from "node:timers/promises";
 import type { RunningAgent } from "../../../support/program.ts";
@@ -10,7 +10,7 @@ import { inParallel } from "./pace.ts";
 import type { Traffic } from "./traffic.ts";
 
 interface Watcher {
-  readonly client: RunningAgent;
+  readonly target: RunningAgent;
   readonly path: string;
   readonly token: string;
   readonly service: Service | undefined;
@@ -42,11 +42,11 @@ export class Watchers {
    * Starts `count` watchers of the smaller services, ten of the largest, and two of the list of
    * services. They use the tokens in turn, and half of those of a service accept stale answers.
    */
-  async start({ clients, tokens }: Deployment, services: readonly Service[], count: number): Promise<void> {
+  async start({ targets, tokens }: Deployment, services: readonly Service[], count: number): Promise<void> {
     const begin = async (at: number, path: string, service?: Service): Promise<void> => {
-      const [client, token] = [clients[at % 2] as RunningAgent, tokens[at % tokens.length] as string];
-      const watcher: Watcher = { client, path, token, service, expected: new Map() };
-      const first = await call(client, "GET", path, { token });
+      const [target, token] = [targets[at % 2] as RunningAgent, tokens[at % tokens.length] as string];
+      const watcher: Watcher = { target, path, token, service, expected: new Map() };
+      const first = await call(target, "GET", path, { token });
       this.#traffic.succeeded("watch", first);
       this.#watchers.push(watcher);
       void this.#follow(watcher, first.index);
@@ -55,7 +55,7 @@ export class Watchers {
       const service = services[at < count ? 1 + (at % (services.length - 1)) : 0] as Service;
       return begin(at, `/v1/health/service/${service.name}${at % 4 < 2 ? "" : "?stale"}`, service);
     });
-    for (const at of clients.keys()) await begin(at, "/v1/catalog/services?stale");
+    for (const at of targets.keys()) await begin(at, "/v1/catalog/services?stale");
   }
 
   /** The number of changes that watchers still wait for. */
@@ -67,11 +67,11 @@ export class Watchers {
     this.#ending.abort();
   }
 
-  async #follow({ client, path, token, service, expected }: Watcher, index: string): Promise<void> {
+  async #follow({ target, path, token, service, expected }: Watcher, index: string): Promise<void> {
     const { signal } = this.#ending;
     while (!signal.aborted) {
       const blocking = `${path}${path.includes("?") ? "&" : "?"}index=${index}&wait=5m`;
-      const answer = await call(client, "GET", blocking, { token, silenceMax: 400_000, signal });
+      const answer = await call(target, "GET", blocking, { token, silenceMax: 400_000, signal });
       if (signal.aborted) return;
       if (!this.#traffic.succeeded("watch", answer)) {
         await pause(1000);

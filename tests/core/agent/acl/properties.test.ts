@@ -145,8 +145,6 @@ describe("for random permissions and catalogs, the ACL layer", () => {
             wanted,
           );
           assert.deepEqual((await rig.aclStore.read<QueryKind>(query, { consistency: "stale", token: "t" })).answer, wanted);
-          if (!rig.catalog.isLong(query))
-            assert.deepEqual(rig.aclStore.readNow<QueryKind>(query, "default", "t")?.answer, wanted);
         }
       }),
       { numRuns: 60 },

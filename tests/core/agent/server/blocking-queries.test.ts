@@ -259,6 +259,16 @@ describe("shared reads", () => {
     assert.equal(world.queryCache.counts.rendered, 1);
   });
 
+  it("QueryCache keeps recent negative results, and a flood of them evicts no other result", async () => {
+    const world = new World({ renderedMax: 300 });
+    await world.queryCache.read(world.key("k"));
+    for (let at = 0; at < 400; at++) await world.queryCache.read({ ...world.key(`none${at}`), isNegative: () => true });
+    assert.equal(world.queryCache.counts.entries, 257);
+    assert.ok(world.queryCache.now("kv/k") && world.queryCache.now("kv/none399"));
+    world.set("none399", "v");
+    assert.equal(world.queryCache.now("kv/none399"), undefined);
+  });
+
   it("refuse a broken query, and keep nothing of it", async () => {
     const world = new World();
     const request: SharedRead<"nodes", Page> = {

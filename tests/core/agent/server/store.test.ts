@@ -333,7 +333,7 @@ describe("a follower's read", () => {
   it("that may be stale does not deny what the log of a server that has just started may hold", async () => {
     const follower = new Follower();
     follower.leader = undefined;
-    assert.equal(follower.store.readNow(nodes, "stale"), undefined);
+    assert.equal(follower.store.isFresh("stale"), false);
     const refused = watched(follower.store.read(nodes, { consistency: "stale" }));
     await follower.pass(7100);
     await assert.rejects(refused.promise, /No cluster leader/);
@@ -347,7 +347,7 @@ describe("a follower's read", () => {
     follower.apply(20);
     await settle();
     assert.equal(held.done, true);
-    assert.notEqual(follower.store.readNow(nodes, "stale"), undefined);
+    assert.equal(follower.store.isFresh("stale"), true);
   });
 
   for (const consistency of ["default", "consistent"] as const)
@@ -503,13 +503,13 @@ describe("a leader whose disk is behind those of its followers", () => {
 
   it("answers a default read once it has applied what is committed, since a follower may have shown it", async () => {
     const leading = new Leading();
-    assert.equal(leading.store.readNow(keys, "default"), undefined);
+    assert.equal(leading.store.isFresh("default"), false);
     const read = watched(leading.store.read(keys, { consistency: "default" }));
     await settle();
     assert.equal(read.done, false);
     leading.apply();
     await read.promise;
-    assert.notEqual(leading.store.readNow(keys, "default"), undefined);
+    assert.equal(leading.store.isFresh("default"), true);
   });
 
   it("sends followers that ask to what is committed", async () => {

@@ -1,0 +1,96 @@
+/** Holds the agent cache's entries by secret and key, within a number, a size and an idle time. */
+import type { Clock, Timer } from "../../ports/clock.ts";
+import type { Millis } from "../../types/ids.ts";
+import { cacheBytesMax, cacheEntriesMax } from "../../types/work-limits.ts";
+import { LruCache } from "../../structures/lru-cache.ts";
+
+const sweepInterval: Millis = 3_600_000;
+/** An entry goes after three days without use, as in Consul. */
+const idleSweepsMax = 72;
+
+export interface Named {
+  readonly secret: string;
+  readonly key: string;
+}
+
+interface Slot<Entry> {
+  readonly entry: Entry;
+  idleSweeps: number;
+}
+
+export class CacheEntries<Entry extends Named> {
+  readonly #clock: Clock;
+  readonly #onEvicted: (entry: Entry) => void;
+  /** Two levels, so that a hit need not join and hash a new string. */
+  readonly #bySecret = new Map<string, Map<string, Slot<Entry>>>();
+  /** The slots that have been weighed. */
+  readonly #filled = new LruCache<Slot<Entry>>((slot) => this.#evict(slot));
+  #sweep: Timer | undefined;
+
+  constructor(clock: Clock, onEvicted: (entry: Entry) => void = () => {}) {
+    this.#clock = clock;
+    this.#onEvicted = onEvicted;
+  }
+
+  /** Counts as a use of the entry. */
+  get(secret: string, key: string): Entry | undefined {
+    const slot = this.#bySecret.get(secret)?.get(key);
+    if (slot === undefined) return undefined;
+    this.#filled.touch(slot);
+    slot.idleSweeps = 0;
+    return slot.entry;
+  }
+
+  /** The entry takes no room until it is weighed, so requests that fail evict nothing. */
+  add(entry: Entry): Entry {
+    const slots = this.#bySecret.get(entry.secret) ?? new Map<string, Slot<Entry>>();
+    this.#bySecret.set(entry.secret, slots.set(entry.key, { entry, idleSweeps: 0 }));
+    return entry;
+  }
+
+  /** Notes the size of an entry's value, and makes room. That may evict the entry itself. */
+  weigh(entry: Entry, valueBytes: number): void {
+    const slot = this.#slotOf(entry);
+    if (slot === undefined) return;
+    const bytes = valueBytes + entry.secret.length + entry.key.length;
+    this.#filled.set(slot, bytes);
+    this.#sweepLater();
+    if (bytes > cacheBytesMax) this.#evict(slot);
+    this.#filled.evictWhile(() => this.#filled.size > cacheEntriesMax || this.#filled.bytes > cacheBytesMax);
+  }
+
+  delete(entry: Entry): void {
+    const slot = this.#slotOf(entry);
+    if (slot === undefined) return;
+    const slots = this.#bySecret.get(entry.secret);
+    slots?.delete(entry.key);
+    if (slots?.size === 0) this.#bySecret.delete(entry.secret);
+    this.#filled.delete(slot);
+    if (this.#filled.size > 0) return;
+    this.#sweep?.cancel();
+    this.#sweep = undefined;
+  }
+
+  *entries(): Iterable<Entry> {
+    for (const slots of this.#bySecret.values()) for (const { entry } of slots.values()) yield entry;
+  }
+
+  #slotOf(entry: Entry): Slot<Entry> | undefined {
+    const slot = this.#bySecret.get(entry.secret)?.get(entry.key);
+    return slot?.entry === entry ? slot : undefined;
+  }
+
+  #evict({ entry }: Slot<Entry>): void {
+    this.delete(entry);
+    this.#onEvicted(entry);
+  }
+
+  #sweepLater(): void {
+    this.#sweep ??= this.#clock.after(sweepInterval, () => {
+      this.#sweep = undefined;
+      this.#sweepLater();
+      for (const slots of this.#bySecret.values())
+        for (const slot of slots.values()) if (++slot.idleSweeps > idleSweepsMax) this.#evict(slot);
+    });
+  }
+}

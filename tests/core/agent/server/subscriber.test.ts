@@ -1,0 +1,49 @@
+import { Feed, keyOf } from "../../../../core/agent/server/subscriptions/feed.ts";
+import { type EventWriter, type Progress, Subscriber } from "../../../../core/agent/server/subscriptions/subscriber.ts";
+import type { CheckedInstance } from "../../../../core/catalog/model/records.ts";
+import { CancelSource } from "../../../../core/time/cancel-source.ts";
+import type { SharedTurns } from "../../../../core/time/turns.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+
+describe("Subscriber", () => {
+  it("Subscriber searches its feed in turns after the last hidden instance is removed", async () => {
+    const feed = new Feed({ registration: () => new Uint8Array(1), removal: () => new Uint8Array(1) });
+    for (const node of ["hidden", ...Array.from({ length: 100 }, (_, at) => `n${at}`)])
+      feed.stage(keyOf({ node, id: "web" }), { node: { node }, service: { id: "web", service: "web" } } as CheckedInstance);
+    feed.publish(1);
+    // A turn lasts for ten checks of permissions.
+    let [checks, checksMax] = [0, 0];
+    const turns = {
+      get over() {
+        return checks >= 10;
+      },
+      async next() {
+        checks = 0;
+      },
+    } as SharedTurns;
+    const sees = ({ node }: { node: string }) => {
+      checksMax = Math.max(checksMax, ++checks);
+      return node !== "hidden";
+    };
+    const cancel = new CancelSource();
+    const flags: boolean[] = [];
+    let progress: Progress;
+    const writer: EventWriter = {
+      cancel,
+      instances: async () => {},
+      async endOfSnapshot(_instances, _index, given) {
+        progress = given;
+        flags.push(progress.isFiltered());
+        feed.stage(keyOf({ node: "hidden", id: "web" }), undefined);
+        feed.publish(2);
+      },
+      update() {
+        flags.push(progress.isFiltered());
+        cancel.abort();
+        return [];
+      },
+    };
+    await new Subscriber(writer, feed, { turns, sees }).run();
+    assert.deepEqual([flags, checksMax], [[true, false], 10]);
+  });
+});
