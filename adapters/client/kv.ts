@@ -72,7 +72,7 @@ export function createKv(transport: Transport): Kv {
         if (await kv.put(key, value, { ...options, cas: entry?.index ?? 0 })) return value;
         await backOff(failures, options?.signal);
       }
-      throw new ConsulError("contended", `Others keep changing "${key}". Lock another key first`);
+      throw new ConsulError("contended", `Too many conflicting writes to "${key}". Use a lock on another key`);
     },
     watch: (key, options) => watch(transport, keyPath(key), { ...options }, first),
     watchList: (prefix, options) => watch(transport, prefixPath(prefix), { ...options }, all),

@@ -83,7 +83,7 @@ export function createTransport(options: ClientOptions): Transport {
     const isProxied = /\/\/.+\//.test(address);
     const pathname = isProxied ? path.replace(/%2f/gi, "/") : path;
     if (/^[^?]*([\\#\t\n\r]|\/\/|\/(\.|%2e){1,2}([/?]|$))/i.test(pathname))
-      throw new ConsulError("invalid", `The path "${path}" would lead to another name at ${address}`);
+      throw new ConsulError("invalid", `The path "${path}" would resolve to a different path at ${address}`);
     return exchange(options.fetch ?? fetch, new URL(address + path), token, { timeout, ...request });
   };
   const failOver: Transport["failOver"] = async (attempt) => {

@@ -14,7 +14,7 @@ export async function checkPlugins(entries: readonly PluginEntry[], runtime: Run
 
 const noAgent = new Proxy({} as never, {
   get() {
-    throw new Error("it uses the agent, and this command runs without one");
+    throw new Error("the plugin needs an agent, but this command runs without one");
   },
 });
 

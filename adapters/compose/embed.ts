@@ -358,7 +358,7 @@ function twoClustersWarning(hasLog: boolean): Plugin {
         const other = serverOf(member, datacenter);
         if (!bootstrap || other?.bootstrap !== true || other.id === agent.nodeId) return;
         const warning =
-          `The servers "${nodeName}" and ${JSON.stringify(other.name)} have each begun a cluster, and will never share their data. ` +
+          `The servers "${nodeName}" and ${JSON.stringify(other.name)} have each bootstrapped a cluster, and will never share their data. ` +
           "Create the second with config: { retry_join: [first.joinAddress] }, or use createCluster";
         if (hasLog) logger.log("warn", warning);
         else runtime.host?.stderr(`proconsul: ${warning}\n`);

@@ -35,7 +35,7 @@ function runCommand(runtime: FullRuntime): Promise<number> {
         const { logger, host } = runtime;
         logger.setLevel(level);
         logger.setJson(json);
-        host.outputInBackground((lines) => `    ${logger.line("warn", "proxy", "Lines of the log are missing", { lines })}\n`);
+        host.outputInBackground((lines) => `    ${logger.line("warn", "proxy", "Dropped log lines", { lines })}\n`);
         logger.openGate();
       },
     },

@@ -22,7 +22,7 @@ export function nodeHandle(repair: RepairApi | undefined, node: string, where: W
   refuseUnknownOptions("on", where, ["datacenter", "token"]);
   const runsOf = async (kind: Repair["kind"], id: string): Promise<CheckRuns> => {
     const { runs } = await repair.carryOut({ kind, node, id }, where);
-    if (runs === undefined) throw new AgentError("rejected", { message: `The answer of ${node} says nothing about the check` });
+    if (runs === undefined) throw new AgentError("rejected", { message: `The response from ${node} contains no check result` });
     return runs;
   };
   return {

@@ -89,7 +89,7 @@ async function run(options: RunAgentOptions): Promise<number> {
   const loading = config.plugins.length === 0 ? undefined : await import("./loading/loading.ts");
   const others = options.plugins;
   const plugins = (await loading?.loadForAgent(config.plugins, { runtime, others, ownsProcess: true })) ?? others;
-  host.outputInBackground((lines) => `    ${logger.line("warn", "agent", "Lines of the log are missing", { lines })}\n`);
+  host.outputInBackground((lines) => `    ${logger.line("warn", "agent", "Dropped log lines", { lines })}\n`);
   host.stdout("==> Starting Consul agent...\n");
   const exit = async (code: number): Promise<number> => {
     log.log("info", "Exit code", { code });
@@ -277,7 +277,7 @@ async function openLogFile(config: AgentConfig, { host, logger, clock }: RunAgen
     maxFiles: config.logRotateMaxFiles,
     host,
     clock,
-    missing: (lines) => logger.line("warn", "agent", "Lines of the log are missing", { lines }),
+    missing: (lines) => logger.line("warn", "agent", "Dropped log lines", { lines }),
     onProblem: (problem) => host.stderr(`consul: cannot write the log file: ${problem}\n`),
   });
   await file.begin().catch((cause: unknown) => {

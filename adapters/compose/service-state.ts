@@ -73,7 +73,7 @@ export class ServiceStates {
     try {
       this.#host.notifyServiceManager(state);
     } catch (error) {
-      this.#log.log("warn", "Cannot tell the service manager", { state, error: messageOf(error) });
+      this.#log.log("warn", "Failed to notify the service manager", { state, error: messageOf(error) });
     }
   }
 }

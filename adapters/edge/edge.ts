@@ -47,8 +47,8 @@ const isUiPath = (path: string): boolean => /^\/ui(?:\/|$)/.test(path) && !/(?:\
  */
 export async function forward(request: Request, object: { fetch(request: Request): Promise<Response> }): Promise<Response> {
   if (!isChangedByUrlParser(request.url)) return object.fetch(request);
-  const remedy = "If the name really is like that, write a backslash as %5C, and the slash before dots as %2F.";
-  return new Response(`Nothing was done: the path would lead to another name. ${remedy}`, { status: 400 });
+  const remedy = "If the name is correct, write a backslash as %5C, and the slash before dots as %2F.";
+  return new Response(`Request rejected: URL normalization would change the path. ${remedy}`, { status: 400 });
 }
 
 /** The Durable Object. Each one is a Consul of its own, and needs SQLite storage. */

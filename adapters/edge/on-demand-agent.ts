@@ -79,7 +79,7 @@ export class OnDemandAgent {
     const deadline = clock.monotonic() + catchUpMax;
     while (alarms.firstDue <= begun) {
       if (clock.monotonic() > deadline)
-        throw new AgentError("timeout", { message: "The agent is still ending overdue sessions and checks. Try again" });
+        throw new AgentError("timeout", { message: "The agent is still expiring overdue sessions and checks. Try again" });
       await new Promise<void>((resolve) => void clock.after(catchUpPause, resolve));
     }
     await agent.ready(); // the catalog now has the results of the checks

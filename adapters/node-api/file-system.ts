@@ -99,7 +99,7 @@ export async function openFile(
 
 function requirePlainFile(stat: Stats, path: string): void {
   if (stat.isDirectory()) throw Object.assign(new Error("is a directory"), { code: "EISDIR" });
-  if (!stat.isFile()) throw storageFailed(`open ${path}`, new Error("it is no plain file"));
+  if (!stat.isFile()) throw storageFailed(`open ${path}`, new Error("it is not a regular file"));
 }
 
 /**

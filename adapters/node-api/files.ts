@@ -237,7 +237,7 @@ export class NodeFileStore implements FileStore {
     for (const reserved of this.#reserved) {
       const clashes = checked === reserved || checked.startsWith(`${reserved}/`) || reserved.startsWith(`${checked}/`);
       if (!clashes) continue;
-      throw new AgentError("bad-request", { message: `Not for files: ${JSON.stringify(name)} belongs to the log` });
+      throw new AgentError("bad-request", { message: `Invalid file name: ${JSON.stringify(name)} is reserved for Raft storage` });
     }
     return join(this.#root, checked);
   }

@@ -12,7 +12,7 @@ const os = builtin<typeof import("node:os")>("node:os");
 export async function hostReport(): Promise<HostReport> {
   if (process.platform !== "linux")
     throw new AgentError("not-supported", {
-      message: `Cannot measure the machine on ${process.platform}: the report needs Linux. /v1/agent/metrics measures the agent`,
+      message: `Cannot collect host information on ${process.platform}: the report needs Linux. /v1/agent/metrics measures the agent`,
     });
   const [memory, cpus, host, disk] = await Promise.all([memoryReport(), cpuReport(), machineReport(), diskReport("/")]);
   return { memory, cpus, host, disk };

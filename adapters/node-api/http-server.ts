@@ -291,7 +291,7 @@ class Connections implements ConnectionOwner {
   }
 
   failed(error: unknown): void {
-    this.#logger.log("error", "Cannot answer a request", { error });
+    this.#logger.log("error", "Failed to handle an HTTP request", { error });
   }
 
   async close(listener: Listener, deadline: Millis): Promise<void> {

@@ -85,7 +85,7 @@ export class FrameMeter {
     }
     if (type !== frameType.headers && type !== frameType.continuation) return;
     this.#continuations = type === frameType.headers ? 0 : this.#continuations + 1;
-    if (this.#continuations > continuationsMax) this.#fail(`headers go on for more than ${continuationsMax} further frames`);
+    if (this.#continuations > continuationsMax) this.#fail(`headers span more than ${continuationsMax} CONTINUATION frames`);
     this.#headers = (flags & endHeaders) === 0 ? "unfinished" : "in-last-frame";
   }
 
@@ -97,6 +97,6 @@ export class FrameMeter {
   }
 
   #awaitHead(): void {
-    this.#timer ??= this.#clock.after(this.#limits.headTimeout, () => this.#fail("the client's headers did not end in time"));
+    this.#timer ??= this.#clock.after(this.#limits.headTimeout, () => this.#fail("timed out reading the client's headers"));
   }
 }

@@ -35,7 +35,7 @@ export const inspection: Pick<Tls, "expiryOf" | "isPair" | "usageProblem"> = {
         usageProblem(current.raw, sides, { isSelfSigned, isLeaf: depth === 0 }) ??
         (isSelfSigned || issuers.length === 0 || issuer !== undefined ? undefined : issuerMismatch);
       if (problem !== undefined)
-        return depth === 0 ? problem : `its CA ${current.subject.replaceAll("\n", ", ")} is at fault: ${problem}`;
+        return depth === 0 ? problem : `its CA ${current.subject.replaceAll("\n", ", ")} is invalid: ${problem}`;
       link = isSelfSigned ? undefined : issuer;
     }
     return undefined;
@@ -43,7 +43,7 @@ export const inspection: Pick<Tls, "expiryOf" | "isPair" | "usageProblem"> = {
 };
 
 const issuerMismatch =
-  "its authorityKeyIdentifier names another certificate of its CA, or that may not sign certificates. Sign it again";
+  "its authorityKeyIdentifier names another certificate of its CA, or the CA may not sign certificates. Sign it again";
 
 /** A peer without a certificate, or with one that the handshake has not verified. */
 export const unverifiedPeer: PeerCertificate = { isFor: () => false, isFrom: () => false, uris: () => [] };

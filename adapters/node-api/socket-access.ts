@@ -16,7 +16,7 @@ export async function setSocketAccess(path: string, { user, group, mode }: Socke
     }
     if (mode !== "") await chmod(path, Number.parseInt(mode, 8));
   } catch (error) {
-    throw error instanceof AgentError ? error : refused(`cannot change the access to ${path}: ${goText(error)}`, error);
+    throw error instanceof AgentError ? error : refused(`cannot set the owner or mode of ${path}: ${goText(error)}`, error);
   }
 }
 

@@ -54,7 +54,7 @@ export class SocketStream implements SecureStream {
 
   read(): Promise<Bytes | undefined> {
     assert(this.#reader === undefined, "one read at a time");
-    assert(this.#above === undefined, "a stream that became the transport of another is not read");
+    assert(this.#above === undefined, "a stream wrapped by another stream is not read directly");
     const chunk = this.#chunks.shift();
     if (chunk !== undefined) {
       this.#readAheadBytes -= chunk.length;

@@ -65,14 +65,15 @@ export async function openStorage(options: OpenStorageOptions): Promise<Storage>
       if (!isDiskFailure(error)) throw error;
       const files = new NodeFileStore(root, [], unguarded);
       await claimDataFormat({ get: (name) => files.get(name), put: async () => {} }, root, () => hasLog(root, unguarded));
-      logger.log("warn", "the data directory can only be read for now", { error: messageOf(error) });
+      logger.log("warn", "the data directory is not writable; opening it read-only", { error: messageOf(error) });
       fileSystem = guardedFileSystem(unguarded, () => lock.take());
     }
     const raft = new WalRaftStore({
       directory: new NodeDirectory(join(root, "raft", "wal"), root, fileSystem),
       clock,
       randomBytes: (length) => crypto.randomBytes(length),
-      onTornTail: (path, offset) => logger.log("warn", "cut an incomplete record off the end of the log", { path, offset }),
+      onTornTail: (path, offset) =>
+        logger.log("warn", "truncated an incomplete record at the end of the Raft log", { path, offset }),
     });
     const snapshots = new SnapshotFiles({
       directory: new NodeDirectory(join(root, "raft", "snapshots"), root, fileSystem),

@@ -78,7 +78,7 @@ export class MemorySnapshotStore implements SnapshotStore {
   async *read(meta: SnapshotMeta): AsyncGenerator<Bytes> {
     const found = this.#kept.find((snapshot) => snapshot.meta.id === meta.id);
     if (found === undefined)
-      throw new AgentError("not-found", { message: `Cannot read snapshot ${meta.id}: it is no longer kept` });
+      throw new AgentError("not-found", { message: `Cannot read snapshot ${meta.id}: it is no longer retained` });
     yield* found.parts;
   }
 

@@ -168,7 +168,7 @@ export class WalRaftStore implements RaftStore {
     const found = this.#log.nextSequence;
     if (found < sequenceMin || found > sequenceMax)
       throw new AgentError("wal-corrupt", {
-        message: `Cannot write the log in ${this.#directory.path} again: it ends before record ${found}, and this server has left it before record ${sequenceMin}. Check the disk, and restart the server`,
+        message: `Cannot write the log in ${this.#directory.path} again: it ends before record ${found}, but was expected to end before record ${sequenceMin}. Check the disk, and restart the server`,
       });
     await this.#settle(opened);
   }
@@ -307,7 +307,7 @@ export class WalRaftStore implements RaftStore {
     const file = await this.#directory.open(name, "read");
     try {
       const size = await file.size();
-      if (size > fileBytesMax) throw this.#log.corrupt(name, fileBytesMax, "the file is longer than any segment");
+      if (size > fileBytesMax) throw this.#log.corrupt(name, fileBytesMax, "the file exceeds the maximum segment size");
       return await file.read(0, new Uint8Array(size));
     } finally {
       await file.close();

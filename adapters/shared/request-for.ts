@@ -9,7 +9,7 @@ export function requestFor(target: string, base = "http://agent", init?: Request
   // The class also drops tabs, the ends of lines, and blanks at the end.
   if (isChangedByUrlParser(target) || /^[^?]*(?:\p{Cc}| $)/u.test(target))
     throw new AgentError("bad-request", {
-      message: "Cannot send the request: its path would lead to another name. Escape names with encodeURIComponent",
+      message: "Cannot send the request: URL normalization would change its path. Escape names with encodeURIComponent",
     });
   return new Request(new URL(target, base), init);
 }

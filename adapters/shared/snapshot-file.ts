@@ -98,7 +98,7 @@ export class FrameReader {
 /** `stamp` distinguishes snapshots of the same index. It is an integer of up to 16 digits. */
 export function snapshotName({ term, index }: Pick<SnapshotHead, "term" | "index">, stamp: number): string {
   const name = `${term}-${index}-${stamp}.snap`;
-  assert(snapshotNamePattern.test(name), "a snapshot is found by its name");
+  assert(snapshotNamePattern.test(name), "the snapshot's file name matches the pattern");
   return name;
 }
 

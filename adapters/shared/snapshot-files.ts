@@ -204,7 +204,7 @@ async function writeSnapshot(
     };
     waiting.push(snapshotMagic);
     const encoded = encodeHead(head);
-    assert(encoded.length <= headBytesMax, "a head is small");
+    assert(encoded.length <= headBytesMax, "the snapshot header is within its size limit");
     await frame(encoded);
     let size = 0;
     for await (const part of content) {
@@ -237,12 +237,12 @@ class SnapshotReader {
     });
     const frames = new FrameFile(file, path, directory, use);
     try {
-      if (!hasSnapshotMagic(await frames.take(snapshotMagic.length))) throw damaged(path, 0, "it does not begin as a snapshot");
+      if (!hasSnapshotMagic(await frames.take(snapshotMagic.length))) throw damaged(path, 0, "invalid magic number");
       const encoded = await frames.next(headBytesMax);
       const head = decodeHead(encoded);
       const version = headVersion(encoded);
       if (head === undefined && version !== undefined && version !== snapshotVersion) throw foreign(path, version);
-      if (head === undefined) throw damaged(path, snapshotMagic.length, "its head cannot be decoded");
+      if (head === undefined) throw damaged(path, snapshotMagic.length, "its header cannot be decoded");
       if (!belongsTo(name, head)) throw damaged(path, 0, `it is the snapshot of term ${head.term} up to index ${head.index}`);
       return new SnapshotReader(frames, head);
     } catch (error) {
@@ -325,7 +325,7 @@ class FrameFile {
   }
 
   async end(): Promise<void> {
-    if ((await this.file.size()) !== this.#at) throw damaged(this.#path, this.#at, "something follows its end");
+    if ((await this.file.size()) !== this.#at) throw damaged(this.#path, this.#at, "unexpected data after its end");
   }
 }
 

@@ -74,7 +74,8 @@ export function isMarkOf(mark: WalMark, segments: readonly SegmentHeader[]): boo
  */
 export function missingBefore(mark: WalMark, segments: readonly SegmentHeader[], nextSequence: number): string | undefined {
   const last = segments[segments.length - 1];
-  if (last === undefined || mark.segment > last.number) return `segment ${mark.segment} is missing, and was durable`;
+  if (last === undefined || mark.segment > last.number)
+    return `segment ${mark.segment} is missing, although it was synced to disk`;
   if (!isMarkOf(mark, segments) || mark.nextSequence <= nextSequence) return undefined;
-  return `it ends before record ${nextSequence}, and all up to ${mark.nextSequence - 1} were durable`;
+  return `it ends before record ${nextSequence}, although records up to ${mark.nextSequence - 1} were synced to disk`;
 }

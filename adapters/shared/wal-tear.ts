@@ -69,7 +69,7 @@ export function maskWhereNeeded(record: Bytes, from: number, to: number, salt: B
     if (allLookWritten(record, placed)) return mask;
     applyMask(record, from, to, mask);
   }
-  assert(false, "some mask leaves no sector empty");
+  assert(false, "a mask exists with which no sector of the record looks unwritten");
 }
 
 /** Applying the same mask twice restores the bytes. */

@@ -66,8 +66,8 @@ export type DecodedSegmentHeader =
   | { readonly kind: "damaged" };
 
 export function encodeSegmentHeader(header: SegmentHeader): Bytes {
-  assert(header.salt.length === saltBytes, "a salt has its length");
-  assert(isSectorSize(header.sectorBytes), "sectors hold whole headers");
+  assert(header.salt.length === saltBytes, "the segment salt has the expected length");
+  assert(isSectorSize(header.sectorBytes), "the sector size is valid");
   const bytes = new Uint8Array(segmentHeaderBytes);
   const view = viewOf(bytes);
   view.setUint32(0, segmentMagic);
@@ -109,7 +109,7 @@ export function recordBytes(payloadBytes: number): number {
 
 /** Encodes a whole record. `at` is its position in the file, a multiple of 32. */
 export function encodeRecord(payload: Bytes, sequence: number, at: number, { salt, sectorBytes }: SegmentHeader): Bytes {
-  assert(at % alignment === 0 && payload.length <= encodedBytesMax, "records begin where no sector ends within their header");
+  assert(at % alignment === 0 && payload.length <= encodedBytesMax, "a record is aligned and within its size limit");
   const end = recordHeaderBytes + payload.length;
   const bytes = new Uint8Array(recordBytes(payload.length));
   bytes.set(payload, recordHeaderBytes);
@@ -188,10 +188,10 @@ function damageAt(bytes: Bytes, at: number, sequence: number, { salt, sectorByte
   if (isZero(bytes, at, written) || isZero(bytes, written, bytes.length)) return undefined;
   const record = headerAt(bytes, at, salt);
   if (record === undefined) return "the header of the last record fails its checksum";
-  if (record.sequence !== sequence) return `record ${record.sequence} stands where ${sequence} belongs`;
+  if (record.sequence !== sequence) return `record ${record.sequence} found where record ${sequence} was expected`;
   const end = at + recordBytes(record.length);
   if (hasUnwrittenPart(bytes, { at, end, sectorBytes }) || isZero(bytes, end - trailerBytes, end)) return undefined;
-  return "the last record fails its checksum, and all of it was written";
+  return "the last record fails its checksum, although it was fully written";
 }
 
 /** The header at `at`. Undefined if there is none that passes its check. */

@@ -34,7 +34,7 @@ export class CellSnapshots implements SnapshotStore {
 
   async *read({ id, size }: SnapshotMeta): AsyncGenerator<Bytes> {
     if (!this.#kept.some((kept) => kept.id === id))
-      throw new AgentError("not-found", { message: `Cannot read snapshot ${id}: it is no longer kept` });
+      throw new AgentError("not-found", { message: `Cannot read snapshot ${id}: it is no longer retained` });
     const use = { id };
     this.#uses.add(use);
     try {

@@ -150,7 +150,7 @@ export class Agent implements AgentApi {
     this.nodeId = nodeId;
     this.tls = new AgentTls(runtime, config, logger);
     this.version = config.reportedVersion;
-    this.hooks = createHooks((hook, error) => logger.log("error", "a listener failed", { hook, error: messageOf(error) }));
+    this.hooks = createHooks((hook, error) => logger.log("error", "a hook listener failed", { hook, error: messageOf(error) }));
 
     const events = this.#createEvents();
     this.#role = this.#createRole(events);
@@ -404,14 +404,9 @@ export class Agent implements AgentApi {
     await this.#plugins.stop(pluginStopDeadline);
     const { clock } = this.#dependencies.runtime;
     const deadline = clock.monotonic() + storageStopMax;
-    await endsBy(
-      clock,
-      deadline,
-      this.#role.stop(),
-      "what the server was writing to its log, its snapshots and its list of members",
-    );
+    await endsBy(clock, deadline, this.#role.stop(), "pending writes to the Raft log, snapshots and member list");
     const closed = written.then(() => this.#dependencies.storage.close());
-    await endsBy(clock, deadline, closed, "the files that were being written");
+    await endsBy(clock, deadline, closed, "pending file writes");
     this.#logger.log("info", "shutdown complete");
   }
 
@@ -562,6 +557,6 @@ export class Agent implements AgentApi {
 }
 
 function endsBy(clock: Clock, deadline: Millis, ending: Promise<void>, what: string): Promise<void> {
-  const message = `Gave up ${what}: the disk has not answered for ${storageStopMax / 1000} s`;
+  const message = `Abandoned ${what}: the disk has not responded for ${storageStopMax / 1000} s`;
   return withTimeout(clock, Math.max(0, deadline - clock.monotonic()), ending, message);
 }

@@ -46,7 +46,7 @@ const savesMax = 2;
  * Consul's text, followed by the reason. Without this error an empty file would look like a backup.
  */
 const nothingToSave =
-  "Raft error when taking snapshot: nothing new to snapshot: since it started, this server has not heard from a leader what its log holds";
+  "Raft error when taking snapshot: nothing new to snapshot: since it started, this server has not received the commit index from a leader";
 
 export interface ArchivesOptions {
   readonly catalog: Catalog;
@@ -83,7 +83,7 @@ export class Archives {
   async save({ stale }: { readonly stale: boolean }): Promise<SavedSnapshot> {
     const { catalog, store, raft, clock, crypto } = this.#options;
     if (this.#saves >= savesMax)
-      throw new AgentError("rate-limited", { message: `Cannot save a snapshot: ${savesMax} are being made already` });
+      throw new AgentError("rate-limited", { message: `Cannot save a snapshot: ${savesMax} snapshots are already in progress` });
     this.#saves++;
     const taken: CatalogSnapshot[] = [];
     let open = true;
@@ -139,7 +139,7 @@ export class Archives {
       const { meta, summary } = verified;
       const { index } = meta;
       if (summary !== undefined && summary.dropped.size > 0)
-        logger.log("warn", "the snapshot holds what is not kept here; leaving it behind", { what: listDropped(summary) });
+        logger.log("warn", "skipping unsupported data in the snapshot", { what: listDropped(summary) });
       logger.log("info", "restoring a snapshot", { index });
       await this.#replay(id, archive, verified, onlyIfNew);
       logger.log("info", "restored a snapshot", { index });
@@ -228,7 +228,7 @@ export class Archives {
    */
   #discard(id: string): void {
     this.#write({ kind: "restoreDiscard", id }).catch((error: unknown) =>
-      this.#options.logger.log("warn", "an unfinished restore could not be discarded", { error: messageOf(error) }),
+      this.#options.logger.log("warn", "failed to discard an unfinished restore", { error: messageOf(error) }),
     );
   }
 }

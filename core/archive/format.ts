@@ -70,7 +70,7 @@ export async function* writeArchive(
     yield piece;
   }
   if (size !== meta.size)
-    throw new AgentError("snapshot-corrupt", { message: "Cannot archive the state: it gave other bytes the second time" });
+    throw new AgentError("snapshot-corrupt", { message: "Cannot archive the state: its size changed between two reads" });
   yield concat([
     tarPadding(size),
     tarHeader({ name: "SHA256SUMS", size: sums.length }, modified),

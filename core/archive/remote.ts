@@ -31,7 +31,9 @@ export class RemoteArchives implements SnapshotApi {
   /** Does not support `partial`, because Consul's protocol has no field for it. */
   async restore(file: Bytes, { datacenter, cancel, token = "", partial = false }: RestoreOptions = {}): Promise<void> {
     if (partial)
-      throw new AgentError("not-supported", { message: "A snapshot is restored in part at a server of its datacenter only" });
+      throw new AgentError("not-supported", {
+        message: "A partial restore must be sent directly to a server of the target datacenter",
+      });
     const { datacenter: own } = this.#options;
     await pushSnapshot(await this.#connect(cancel), { datacenter: datacenter ?? own, stale: false, token }, file);
   }
@@ -42,7 +44,7 @@ export class RemoteArchives implements SnapshotApi {
    */
   async #connect(cancel: Cancel | undefined): Promise<ByteStream> {
     const stream = await this.#options.connect();
-    const abort = (): void => stream.abort(new AgentError("cancelled", { message: "The client went away" }));
+    const abort = (): void => stream.abort(new AgentError("cancelled", { message: "The client disconnected" }));
     cancel?.addEventListener("abort", abort);
     if (cancel?.aborted === true) abort();
     return stream;

@@ -108,7 +108,7 @@ async function serve(
     if (unwanted === undefined) return;
     left -= unwanted.length;
   }
-  stream.abort(new AgentError("too-large", { message: "snapshot: it does not end" }));
+  stream.abort(new AgentError("too-large", { message: "snapshot: the stream exceeds the size limit" }));
 }
 
 async function sendSaved(stream: ByteStream, saved: SavedSnapshot, give: (piece: Bytes) => Promise<void>): Promise<void> {

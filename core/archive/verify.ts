@@ -68,7 +68,7 @@ export function requireRestorable({ summary, refusal }: VerifiedArchive, partial
   if (summary === undefined) throw refusal;
   if (partial || summary.dropped.size === 0) return;
   throw rejected(
-    `Cannot restore the snapshot: it holds what Proconsul does not keep: ${listDropped(summary)}. Remove them in Consul and save again, or leave them behind (${partialFlag})`,
+    `Cannot restore the snapshot: it contains records that Proconsul does not support: ${listDropped(summary)}. Remove them in Consul and save again, or leave them behind (${partialFlag})`,
   );
 }
 

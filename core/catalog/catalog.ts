@@ -85,7 +85,7 @@ const took: CommandResult = { kind: "took", effect: true };
 const tookNot: CommandResult = { kind: "took", effect: false };
 const outdated: CommandResult = {
   kind: "rejected",
-  message: "Cannot write: others keep replacing the same nodes, services or checks. Try again",
+  message: "Cannot write: concurrent requests keep replacing the same nodes, services or checks. Try again",
   isOutdated: true,
 };
 
@@ -353,7 +353,7 @@ export class Catalog {
     const restoring = this.#restoring;
     if (restoring === undefined || restoring.id !== command.id) {
       if (command.kind === "restoreDiscard") return done;
-      throw new CommandRejected("The restore was given up or another was begun: start it again");
+      throw new CommandRejected("The restore was aborted or replaced by another restore: start it again");
     }
     if (command.kind === "restoreChunk") {
       const fault = restoring.push(command.at, command.bytes);
@@ -413,7 +413,9 @@ export class Catalog {
    */
   snapshot(reader: "server" | "operator" = "server"): CatalogSnapshot {
     if (this.#snapshots >= snapshotsMax) {
-      throw new AgentError("rate-limited", { message: `Cannot take a snapshot: ${snapshotsMax} are being read already` });
+      throw new AgentError("rate-limited", {
+        message: `Cannot take a snapshot: ${snapshotsMax} snapshots are being read already`,
+      });
     }
     this.#snapshots++;
     const restoring = reader === "server" ? (this.#restoring?.rows() ?? []) : [];

@@ -255,7 +255,7 @@ function faultIn(bytes: Bytes, nesting = depthMax): Fault | undefined {
         break;
       case 2:
       case 3:
-        if (argument > end - at) return { at, what: "a string is longer than what follows" };
+        if (argument > end - at) return { at, what: "a string is longer than the remaining input" };
         if (major === 3 && losesMark(bytes, at, argument)) markedTexts.push({ headAt, at, length: argument });
         if (key && argument === protoKey.length && standsAt(bytes, at, protoKey)) hasProtoKey = true;
         at += argument;
@@ -263,7 +263,7 @@ function faultIn(bytes: Bytes, nesting = depthMax): Fault | undefined {
       case 4:
       case 5: {
         const items = major === 5 ? argument * 2 : argument;
-        if (items > end - at) return { at, what: "an array or map has more items than what follows can hold" };
+        if (items > end - at) return { at, what: "an array or map has more items than the remaining input can hold" };
         if (depth === nesting) return { at, what: `it nests deeper than ${nesting}` };
         depth++;
         remainingItems[depth] = items;

@@ -105,7 +105,7 @@ export class Fields {
     const value = this.value(name);
     if (value === null || value === 0) return false;
     if (value === 1) return true;
-    if (typeof value !== "boolean") throw new Malformed(`${name} is not a truth value`);
+    if (typeof value !== "boolean") throw new Malformed(`${name} is not a boolean`);
     return value;
   }
 

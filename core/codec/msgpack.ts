@@ -639,7 +639,7 @@ class Reader {
     const slots: Value[] = new Array(length * entrySlots);
     for (let at = 0; at < slots.length; at += entrySlots) {
       const keyLength = this.#rawLength();
-      if (keyLength === notRaw) throw new Malformed("map key is no string");
+      if (keyLength === notRaw) throw new Malformed("map key is not a string");
       slots[at] = this.#take(keyLength);
       slots[at + 1] = keyLength;
       const start = this.at;

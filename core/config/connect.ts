@@ -39,6 +39,6 @@ export function connectOf(values: Values, warnings: string[]): ConnectConfig {
     throw new AgentError("config-invalid", { message: "connect.ca_config.cluster_id was supplied but was not a valid UUID" });
   // A cluster that has its CA no longer reads these keys, so they do not stop the server.
   const fault = configurationFault(firstCaConfiguration(connect));
-  if (fault !== undefined) warnings.push(`connect.ca_provider, connect.ca_config: no CA can be made of them: ${fault}`);
+  if (fault !== undefined) warnings.push(`connect.ca_provider, connect.ca_config: invalid CA configuration: ${fault}`);
   return connect;
 }

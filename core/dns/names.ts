@@ -123,9 +123,7 @@ export class DnsResolver {
     if (known !== undefined) return known.found;
     const [oldest] = this.#lookups.values();
     if (oldest !== undefined && this.#lookups.size >= lookupsMax)
-      oldest.ending.abort(
-        new AgentError("timeout", { message: `given up, because ${lookupsMax} other names wait for an answer` }),
-      );
+      oldest.ending.abort(new AgentError("timeout", { message: `aborted, because ${lookupsMax} other DNS lookups are pending` }));
     const ending = new CancelSource();
     const { askSystem } = this.#dependencies;
     const found = (askSystem === undefined ? this.#lookUp(name, ending) : unlessCancelled(askSystem(name), ending)).finally(
@@ -166,7 +164,7 @@ export class DnsResolver {
       const finish = (): void => {
         timer?.cancel();
         ending.removeEventListener("abort", onEnd);
-        stop.abort(new AgentError("cancelled", { message: "the other family has answered" }));
+        stop.abort(new AgentError("cancelled", { message: "the lookup for the other address family finished first" }));
         resolve({ addresses: found.flatMap((addresses) => addresses ?? []), failure });
       };
       [dnsRecordTypes.A, dnsRecordTypes.AAAA].forEach((type, at) => {

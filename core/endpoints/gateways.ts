@@ -37,6 +37,6 @@ function encodeLink({ link, createIndex, modifyIndex }: GatewayLinkRecord): Stru
 
 function decodeLink(fields: Fields): GatewayLinkRecord {
   const link = decodeShaped(linkShape, fields.map) as GatewayLink;
-  if (link.Service === undefined) throw new Malformed("the link of a gateway names no service");
+  if (link.Service === undefined) throw new Malformed("a gateway-service mapping has no Service");
   return { link, createIndex: fields.unsigned("CreateIndex"), modifyIndex: fields.unsigned("ModifyIndex") };
 }

@@ -74,7 +74,7 @@ export const builtInReads: readonly AnyReadMethod[] = Object.values(readMethods)
 
 /** Throws `not-supported` for a query that has no method. */
 export function readMethodOf(kind: Exclude<QueryKind, "byAddress">): ReadMethod {
-  if (!(kind in readMethods)) throw new AgentError("not-supported", { message: `Only a server may ask this: ${kind}` });
+  if (!(kind in readMethods)) throw new AgentError("not-supported", { message: `Only a server may run this query: ${kind}` });
   return readMethods[kind as keyof typeof readMethods] as unknown as ReadMethod;
 }
 

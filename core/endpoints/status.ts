@@ -75,6 +75,6 @@ function encodeContact(lastContact: Millis): string {
 function decodeContact(text: string): Millis {
   if (text === "never") return Number.POSITIVE_INFINITY;
   const parsed = parseDuration(text);
-  if (parsed.kind !== "duration") throw new Malformed(`LastContact ${text} is no duration`);
+  if (parsed.kind !== "duration") throw new Malformed(`LastContact ${text} is not a duration`);
   return parsed.millis;
 }

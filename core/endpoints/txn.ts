@@ -60,7 +60,7 @@ export function decodeTxn(fields: Fields, now: LeaderTime): Command {
 }
 
 export function encodeTxnResult(result: CommandResult): Struct {
-  if (result.kind !== "txn") throw rejected("the transaction gave no result");
+  if (result.kind !== "txn") throw rejected("the transaction returned no result");
   if (result.isCut === true) throw rejected(cutMessage);
   return encodeTxnOutcome(result);
 }
@@ -175,5 +175,5 @@ function decodeResult(fields: Fields): TxnResult {
   if (service !== undefined) return { on: "service", record: decodeServiceRecord(service, "") };
   const check = pointer(fields, "Check");
   if (check !== undefined) return { on: "check", record: decodeCheck(check) };
-  throw new Malformed("a result of nothing");
+  throw new Malformed("a transaction result has no KV, Node, Service or Check");
 }

@@ -165,7 +165,7 @@ class Execution {
     const head = tokens[0];
     if (head === undefined || !isOperand(head)) return fail("missing value for command");
     if (head.kind !== "word" || !isFunctionName(head.text))
-      return piped.length === 0 ? this.#operand(tokens, scope) : fail(`${goQuote(head.text)} is no function`);
+      return piped.length === 0 ? this.#operand(tokens, scope) : fail(`${goQuote(head.text)} is not a function`);
     tokens.shift();
     const args: TemplateValue[] = [];
     while (isOperand(tokens[0])) args.push(this.#operand(tokens, scope));

@@ -200,6 +200,6 @@ export class Outbox {
     }
     this.#queue = kept;
     if (this.#bytes <= this.#bytesMax) return;
-    this.#stream.abort(new AgentError("connection-closed", { message: "the other side does not read" }));
+    this.#stream.abort(new AgentError("connection-closed", { message: "send queue is full: the peer is not reading" }));
   }
 }

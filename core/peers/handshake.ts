@@ -57,8 +57,8 @@ export async function greet(stream: ByteStream, reader: FrameReader, hello: Hell
   const frame = await reader.read(helloBytesMax);
   if (frame?.type === frameType.failure) throw decodeFailure(frame.body);
   const answer = frame?.type === frameType.hello ? decodeHello(frame.body) : undefined;
-  if (answer === undefined) throw rejected("no server of this kind answers there");
-  if (answer.from !== hello.to) throw rejected(`another server answers there: ${answer.from}`);
+  if (answer === undefined) throw rejected("handshake failed: the peer is not a Proconsul server");
+  if (answer.from !== hello.to) throw rejected(`the server at this address has a different node ID: ${answer.from}`);
   return answer;
 }
 

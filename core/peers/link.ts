@@ -140,7 +140,7 @@ export class Link {
     this.#at = at;
     this.#failures = 0;
     this.#dialing.abort();
-    this.#stream?.abort(new AgentError("cancelled", { message: "the server has another address now" }));
+    this.#stream?.abort(new AgentError("cancelled", { message: "the server's address has changed" }));
     this.poke();
   }
 
@@ -174,7 +174,9 @@ export class Link {
     if (outbox === undefined || this.#isDraining())
       return Promise.reject(new AgentError("connection-refused", { message: `no connection to the server ${to}` }));
     if (this.#asked.size >= requestsMax)
-      return Promise.reject(new AgentError("rate-limited", { message: `${requestsMax} requests wait for the server ${to}` }));
+      return Promise.reject(
+        new AgentError("rate-limited", { message: `${requestsMax} requests are already pending for the server ${to}` }),
+      );
     this.#idLast = (this.#idLast + 1) >>> 0;
     const id = this.#idLast;
     return new Promise((resolve, reject) => {
@@ -217,7 +219,7 @@ export class Link {
       const reader = new FrameReader(stream);
       const hello = await greet(stream, reader, this.#options.hello());
       timer.cancel();
-      const reason = at === this.#at ? refusal(at, hello) : "the server has another address now";
+      const reason = at === this.#at ? refusal(at, hello) : "the server's address has changed";
       if (reason !== undefined) throw rejected(reason);
       if (this.#life !== undefined && this.#life !== hello.life) {
         this.#kept = []; // they were meant for the process that is gone
@@ -283,7 +285,7 @@ export class Link {
       }
       if (frame.type !== frameType.answer && frame.type !== frameType.failure) continue;
       const numbered = takeNumber(frame.body);
-      if (numbered === undefined) throw badRequest("an answer without a number");
+      if (numbered === undefined) throw badRequest("response has no request ID");
       const asked = this.#asked.get(numbered.id);
       if (asked === undefined) continue; // the answer came after the timeout
       this.#asked.delete(numbered.id);
@@ -329,7 +331,7 @@ export class Link {
     if (!this.#complained && this.#state === "dialing")
       logger.log("warn", "no connection to server", { id: to, address: formatAddress(this.#at), error: messageOf(error) });
     this.#complained = true;
-    this.#stream?.abort(new AgentError("connection-closed", { message: "the connection was given up" }));
+    this.#stream?.abort(new AgentError("connection-closed", { message: "the connection was aborted" }));
   }
 
   #onEnd(): void {

@@ -178,7 +178,11 @@ export class Locator {
     if (this.#location.needsLog === true && report.isLoaded && report.lastIndex < indexBefore && !wasWarned) {
       this.#reported = life;
       const fields = { id: to, address: report.address, last_index: report.lastIndex, index_before: indexBefore };
-      logger.log("warn", "a voter has lost entries of its log; its votes count again when a leader has sent them", fields);
+      logger.log(
+        "warn",
+        "a voter has lost entries of its log; its votes count again when a leader has replicated the entries to it",
+        fields,
+      );
     }
     this.#keptIndex = Math.max(this.#keptIndex, report.keptIndex);
     this.#isReplaced = false;
@@ -249,7 +253,7 @@ export class Locator {
       // One process has two addresses. The one that it advertises counts. The link would be
       // refused there until the leader has filled its log.
       if (hello.report.address !== formatAddress(at) || this.lacksEntries) return;
-    } else refusal = isConfigured ? this.#refusal(at, hello) : "the first one still answers";
+    } else refusal = isConfigured ? this.#refusal(at, hello) : "the server is still reachable at its first address";
     if (refusal === undefined) {
       this.#movedAt = now;
       link.setAddress(at);
@@ -263,7 +267,7 @@ export class Locator {
 
   /** Returns the reason why a handshake does not prove that the server is at this address. */
   #refusal(at: Address, { report, life }: Hello): string | undefined {
-    if (report.address !== formatAddress(at)) return `the server that answers there advertises ${report.address}`;
+    if (report.address !== formatAddress(at)) return `the server at the new address advertises ${report.address}`;
     if (this.#location.needsLog !== true) return undefined;
     if (!report.isLoaded) return "it has not read its log yet";
     if ((this.#rivals.get(life) ?? 0) >= reportsOfOverlap) {

@@ -231,7 +231,7 @@ export class Peers {
           break;
         case frameType.request: {
           const request = takeNumber(frame.body);
-          if (request === undefined) throw badRequest("a request without a number");
+          if (request === undefined) throw badRequest("request has no ID");
           if (open >= requestsMax) {
             const error = new AgentError("rate-limited", { message: `${requestsMax} requests are already in progress` });
             outbox.push(encodeFrame(frameType.failure, encodeFailure(error), request.id), false);
@@ -326,10 +326,10 @@ export class Peers {
 
   #refusalOf(hello: Hello): string | undefined {
     const { nodeId, datacenter } = this.#options;
-    if (hello.version !== protocolVersion) return `version ${hello.version} of the protocol is not spoken here`;
+    if (hello.version !== protocolVersion) return `version ${hello.version} of the protocol is not supported by this server`;
     if (hello.datacenter !== datacenter) return `this server belongs to the datacenter ${datacenter}`;
-    if (hello.to !== nodeId) return `this is the server ${nodeId}`;
-    if (hello.from === nodeId) return "a server with the same ID";
+    if (hello.to !== nodeId) return `node ID mismatch: this is the server ${nodeId}`;
+    if (hello.from === nodeId) return "both servers have the same node ID";
     const holder = this.addressOf(hello.from);
     if (holder === undefined || !this.#isSecond(hello)) return undefined;
     return `the node ID ${hello.from} is in use at ${formatAddress(holder)}, so the server at ${hello.report.address} cannot have it`;

@@ -151,7 +151,7 @@ function inOrder(plugins: readonly AnyPlugin[]): readonly AnyPlugin[] {
     if (state.get(plugin.name) === "done") return;
     if (state.get(plugin.name) === "visiting") {
       throw new AgentError("config-invalid", {
-        message: `Plugins wait for one another: ${[...path, plugin.name].join(" after ")}`,
+        message: `Plugins have a dependency cycle: ${[...path, plugin.name].join(" after ")}`,
       });
     }
     state.set(plugin.name, "visiting");

@@ -548,13 +548,13 @@ export class RaftDriver {
   #refusal(waiting: number): AgentError | undefined {
     if (!this.#running) return new AgentError("closed", { message: "The agent is not running" });
     if (waiting < waitersMax) return undefined;
-    return new AgentError("rate-limited", { message: `${waiting} requests already wait for the log` });
+    return new AgentError("rate-limited", { message: `${waiting} Raft requests are already pending` });
   }
 
   async #save(): Promise<SnapshotMeta> {
     const { content, logger, snapshots } = this.#options;
     if (content === undefined)
-      throw new AgentError("not-supported", { message: "Cannot take a snapshot: the state machine offers no content" });
+      throw new AgentError("not-supported", { message: "Cannot take a snapshot: the state machine does not support snapshots" });
     if (
       !this.#running ||
       this.#replacing ||
@@ -562,7 +562,7 @@ export class RaftDriver {
       !this.#machine.maySaveSnapshot ||
       content.midway?.() === true
     )
-      throw new AgentError("closed", { message: "Cannot take a snapshot: the state machine is not at rest" });
+      throw new AgentError("closed", { message: "Cannot take a snapshot: the state machine is busy or empty" });
     // A server that cannot write has said so once, and does not log each of its attempts.
     const isRetry = this.#machine.lacksSnapshot;
     try {

@@ -156,7 +156,7 @@ export class RaftLog {
 
   append(entry: LogEntry): void {
     assert(entry.index === this.last + 1, "entries are appended in order");
-    assert(entry.term >= this.lastTerm, "terms never fall along the log");
+    assert(entry.term >= this.lastTerm, "terms never decrease along the log");
     this.#entries.push(entry);
   }
 
@@ -172,7 +172,7 @@ export class RaftLog {
    * The entries in (after, through], as many as the limits allow, but at least one if there is any.
    */
   slice(after: LogIndex, through: LogIndex, entriesMax: number, bytesMax: number): readonly LogEntry[] {
-    assert(after >= this.#purged, "purged entries are not asked for");
+    assert(after >= this.#purged, "purged entries are never read");
     const limit = Math.min(through, after + entriesMax, this.last);
     const found: LogEntry[] = [];
     let bytes = 0;
@@ -216,18 +216,18 @@ export class RaftLog {
     this.#committed = index;
   }
   appliedTo(index: LogIndex): void {
-    assert(index >= this.#applied && index <= this.#committed, "what is applied is committed");
+    assert(index >= this.#applied && index <= this.#committed, "applied entries are committed");
     this.#applied = index;
     this.#pack();
   }
   durableTo(index: LogIndex): void {
-    assert(index <= this.last, "what is durable is in the log");
+    assert(index <= this.last, "durable entries are in the log");
     if (index > this.#durable) this.#durable = index;
   }
 
   /** Notes that a snapshot covers everything up to `index`. */
   snapshotTo(index: LogIndex): void {
-    assert(index <= this.#applied, "a snapshot holds what was applied");
+    assert(index <= this.#applied, "a snapshot covers only applied entries");
     if (index <= this.#snapshot) return;
     this.#snapshot = index;
     this.#snapshotTerm = this.termAt(index) ?? 0;
@@ -249,7 +249,7 @@ export class RaftLog {
 
   /** Drops entries up to and including `index` from memory. */
   purge(index: LogIndex): void {
-    assert(index <= this.#snapshot, "only what a snapshot covers is purged");
+    assert(index <= this.#snapshot, "only entries in a snapshot are purged");
     if (index <= this.#purged) return;
     const term = this.termAt(index);
     assert(term !== undefined, "the last purged entry is known");
@@ -287,11 +287,11 @@ export class RaftLog {
     assert(this.#purged <= this.#packed && (this.#blocks.length === 0 || this.#packed <= this.#applied), "packed ≤ applied");
     const block = this.#blocks[0];
     assert(block === undefined || (block.first <= this.#purged + 1 && block.last > this.#purged), "the first block is retained");
-    assert(block !== undefined || this.#purged === this.#packed, "what is packed is in blocks");
+    assert(block !== undefined || this.#purged === this.#packed, "packed entries are in blocks");
     const first = this.#entries[0];
     assert(first === undefined || first.index === this.#packed + 1, "the first entry follows the packed ones");
     const end = this.#entries[this.#entries.length - 1];
-    assert(end === undefined || end.index === this.last, "the last entry is where the length says");
+    assert(end === undefined || end.index === this.last, "the last entry has the last index");
   }
 
   /**

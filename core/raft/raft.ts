@@ -128,7 +128,7 @@ export class RaftMachine implements Machine<RaftInput> {
    */
   constructor(options: RaftMachineOptions) {
     const { id, random, timing, now, restored } = options;
-    assert(timing.lease <= timing.heartbeat, "a lease ends before anyone else may be elected");
+    assert(timing.lease <= timing.heartbeat, "a lease ends before a new leader can be elected");
     const { snapshot } = restored;
     const membership = restoredMembership(restored, options.recovered);
     if (membership === undefined)
@@ -406,7 +406,7 @@ export class RaftMachine implements Machine<RaftInput> {
     const { log, membership } = this.#raft;
     const { configuration, index } = membership.at(log.applied);
     const term = log.termAt(log.applied);
-    assert(term !== undefined && log.applied > 0, "something was applied");
+    assert(term !== undefined && log.applied > 0, "at least one entry was applied");
     return { index: log.applied, term, configuration: encodeConfiguration(configuration), configurationIndex: index };
   }
 
@@ -415,19 +415,19 @@ export class RaftMachine implements Machine<RaftInput> {
     const raft = this.#raft;
     raft.log.validate();
     raft.membership.validate();
-    assert((raft.role === "leader") === (raft.leadership !== undefined), "a leader has its records, nobody else");
+    assert((raft.role === "leader") === (raft.leadership !== undefined), "leader state exists only on a leader");
     assert(
       raft.hardStateDurable <= raft.hardStateWritten && raft.hardStateWritten <= raft.hardStateVersion,
       "durable ≤ written ≤ current",
     );
     assert(raft.written <= raft.log.last && raft.log.durable <= raft.written, "durable ≤ written ≤ last");
-    assert(raft.log.purged <= raft.written, "nothing is purged that the disk has not been given");
-    assert(raft.role !== "leader" || raft.leader === raft.id, "a leader follows itself");
+    assert(raft.log.purged <= raft.written, "purged ≤ written");
+    assert(raft.role !== "leader" || raft.leader === raft.id, "a leader records itself as the leader");
     assert(raft.role !== "leader" || raft.hardStateDurable === raft.hardStateVersion, "a leader's term is durable");
-    assert((raft.leadership?.uncommittedBytes ?? 0) >= 0, "what is committed was counted before");
+    assert((raft.leadership?.uncommittedBytes ?? 0) >= 0, "uncommitted bytes ≥ 0");
     for (const progress of raft.leadership?.progress.values() ?? []) {
       progress.validate();
-      assert(progress.match <= raft.log.last, "a follower has no more than its leader sent");
+      assert(progress.match <= raft.log.last, "a follower's match index ≤ last");
     }
   }
 

@@ -137,7 +137,7 @@ function sendAppend(raft: RaftState, to: NodeId, progress: Progress): void {
   const { log, limits } = raft;
   const previousIndex = progress.next - 1;
   const previousTerm = log.termAt(previousIndex);
-  assert(previousTerm !== undefined, "what is sent is retained");
+  assert(previousTerm !== undefined, "the entry before an append is still in the log");
   const entries =
     previousIndex < log.last ? log.slice(previousIndex, log.last, limits.appendEntriesMax, limits.appendBytesMax) : [];
   const { id: from, term } = raft;
@@ -157,7 +157,7 @@ function sendAppend(raft: RaftState, to: NodeId, progress: Progress): void {
 
 function requestSnapshot(raft: RaftState, to: NodeId, progress: Progress): void {
   const server = raft.membership.servers.find((candidate) => candidate.id === to);
-  assert(server !== undefined, "progress follows the configuration");
+  assert(server !== undefined, "a tracked follower is in the configuration");
   progress.becomeSnapshot(raft.log.snapshot);
   raft.events.push({ kind: "sendSnapshot", to, address: server.address });
 }
@@ -236,7 +236,7 @@ export function acknowledgeOwed(raft: RaftState): void {
 }
 
 function sendAcknowledgement(raft: RaftState): void {
-  assert(raft.leader !== undefined, "only a follower of somebody acknowledges");
+  assert(raft.leader !== undefined, "a follower acknowledges only to a known leader");
   const index = raft.cannotWrite ? raft.matched : Math.min(raft.matched, raft.log.durable);
   raft.acknowledgementOwed = index < raft.matched;
   raft.send({

@@ -95,7 +95,7 @@ export class Requests {
 
   /** Proposes entries that follow one another in the log. Settles when the last one does. */
   proposeAll(proposals: readonly Proposal[]): Promise<Proposed> {
-    assert(proposals.length > 0, "something is proposed");
+    assert(proposals.length > 0, "a batch has at least one proposal");
     const deadline = this.#clock.monotonic() + waitMax;
     for (const proposal of proposals) this.#proposals.push(proposal);
     for (let at = 1; at < proposals.length; at++) this.#proposers.push(new Waiter<Proposed>(nothing, nothing, deadline));
@@ -245,7 +245,7 @@ function nothing(): void {}
 
 function take<Value>(asked: Map<number, readonly Waiter<Value>[]>, id: number): readonly Waiter<Value>[] {
   const waiters = asked.get(id);
-  assert(waiters !== undefined, "the machine answers each question once");
+  assert(waiters !== undefined, "Raft completes each request once");
   asked.delete(id);
   return waiters;
 }

@@ -237,7 +237,7 @@ export class SnapshotTransfer {
         if (answer === undefined || answer.status === "refused") {
           timer.cancel();
           throw new AgentError("cancelled", {
-            message: answer === undefined ? "the attempt was given up" : "the follower refused it",
+            message: answer === undefined ? "the transfer was aborted" : "the follower refused it",
           });
         }
         // The follower is busy replacing its state machine. It is alive, however long that takes.
@@ -419,7 +419,7 @@ class Incoming {
 
   async *content(): AsyncGenerator<Bytes> {
     for (;;) {
-      if (this.#abandoned) throw new AgentError("cancelled", { message: "the transfer was given up" });
+      if (this.#abandoned) throw new AgentError("cancelled", { message: "the transfer was aborted" });
       const chunk = this.#chunk;
       if (chunk === undefined) {
         await new Promise<void>((resolve) => {

@@ -143,7 +143,7 @@ export function onSnapshotInstalled(raft: RaftState, input: Extract<RaftInput, {
   const { point, size = 0 } = input;
   raft.snapshotRequested = false;
   raft.snapshotBytes = size;
-  assert(point.index > log.applied, "the driver installs only what is ahead of the state machine");
+  assert(point.index > log.applied, "an installed snapshot is ahead of the state machine");
   if (log.termAt(point.index) === point.term) {
     // The log holds all these entries; they were only not applied yet.
     if (point.index > log.committed) log.commitTo(point.index);

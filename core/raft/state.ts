@@ -267,7 +267,7 @@ export class RaftState {
   changeHardState(term: Term, votedFor: NodeId | undefined): void {
     assert(
       term > this.term || (term === this.term && (this.votedFor === undefined || this.votedFor === votedFor)),
-      "terms and votes are never taken back",
+      "terms and votes are never reverted",
     );
     this.term = term;
     this.votedFor = votedFor;
@@ -276,7 +276,7 @@ export class RaftState {
 
   /** Becomes a follower in `term`: of `leader`, or of nobody yet. */
   becomeFollower(term: Term, leader: NodeId | undefined, reason: StepDownReason = "higher-term"): void {
-    assert(term >= this.term, "a term never falls");
+    assert(term >= this.term, "a term never decreases");
     // Reset both also when the same leader comes back: meanwhile it may have lost entries that it
     // had sent but not stored.
     if (term > this.term || this.leader !== leader || this.role !== "follower") {

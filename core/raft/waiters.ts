@@ -81,11 +81,11 @@ export function dropped(reason: DropReason): AgentError {
     case "transferring":
       return new AgentError("no-leader", { message: "leadership transfer in progress" });
     case "overloaded":
-      return new AgentError("rate-limited", { message: "Too much is waiting to be committed" });
+      return new AgentError("rate-limited", { message: "Too many Raft writes are waiting to be committed" });
     case "change-pending":
       return new AgentError("rate-limited", { message: "Another change of the Raft configuration is under way" });
     case "change-refused":
-      return new AgentError("rejected", { message: "The change would leave no voter, or names a server that is not there" });
+      return new AgentError("rejected", { message: "The change would leave no voter, or names an unknown server" });
     default:
       return unreachable(reason);
   }

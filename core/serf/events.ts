@@ -75,7 +75,7 @@ export class EventRing {
     let oldest: Slot | undefined;
     for (const slot of this.#slots)
       if (slot !== undefined && slot.time < (oldest?.time ?? Number.POSITIVE_INFINITY)) oldest = slot;
-    assert(oldest !== undefined, "a ring that holds too much holds something");
+    assert(oldest !== undefined, "an overfull event buffer is not empty");
     this.#drop(oldest.time % slotsMax);
     this.ignoreBefore(oldest.time + 1);
   }

@@ -111,7 +111,7 @@ export class Queries {
     this.#options.clock.increment();
     const content = encodeSerf(query);
     if (content.length > queryBytesMax || !this.#ring.asked(query, now + timeout)) {
-      this.#log("error", `serf: query '${name}' cannot be asked: it is too large, or too many are open`);
+      this.#log("error", `serf: query '${name}' cannot be sent: it is too large, or too many queries are pending`);
       this.#options.emit({ kind: "answered", token });
       return;
     }

@@ -271,7 +271,7 @@ function encodeFilter(filter: QueryFilter): Bytes {
 }
 
 function filterOf(value: Value): QueryFilter {
-  if (!(value instanceof Uint8Array)) throw new Malformed("Filters holds something else than bytes");
+  if (!(value instanceof Uint8Array)) throw new Malformed("Filters has an item that is not bytes");
   if (value[0] === filterType.nodes) {
     const names = decode(value.subarray(1), messageLimits);
     const fields = new Fields(new Map([["nodes", names]]));

@@ -158,12 +158,12 @@ export class PackedRows {
         if (id === dead) continue;
         rows++;
         liveHere += wordsOf(slab.integers[2 * at + 1] as number);
-        assert(this.#places[id] === number * slabWordsMax + at, "a living row is where its ID says");
+        assert(this.#places[id] === number * slabWordsMax + at, "a live row's ID maps to its offset");
       }
       assert(liveHere === slab.live && slab.live <= slab.used && slab.used <= slab.capacity, "live ≤ used ≤ capacity");
     }
-    assert(allocated === this.#allocatedWords && live === this.#liveWords, "the sums are right");
-    assert(rows === this.#size, "each row lives once");
+    assert(allocated === this.#allocatedWords && live === this.#liveWords, "the word counters match the slabs");
+    assert(rows === this.#size, "the count of live rows equals the size");
   }
 
   #slabOf(place: number): Slab {
@@ -208,7 +208,7 @@ export class PackedRows {
 
   #add(capacity: number): Slab {
     const number = this.#numbersFree.pop() ?? this.#slabs.length;
-    assert(number < slabsMax, "there are fewer slabs than places can name");
+    assert(number < slabsMax, "the slab number is within its limit");
     const buffer = new ArrayBuffer(capacity * wordBytes);
     const slab: Slab = {
       bytes: new Uint8Array(buffer),
@@ -234,7 +234,7 @@ export class PackedRows {
   #bury(id: RowId, place: number): void {
     const slab = this.#slabOf(place);
     const at = place & offsetMask;
-    assert(slab.integers[2 * at] === id, "a row is where its ID says");
+    assert(slab.integers[2 * at] === id, "the row at this offset has the expected ID");
     const words = wordsOf(slab.integers[2 * at + 1] as number);
     slab.integers[2 * at] = dead;
     slab.live -= words;

@@ -129,7 +129,7 @@ export class GossipQueue {
   #remove(entry: Entry): Entry {
     const tier = this.#tiers[entry.sends] as Entry[];
     const at = tier.indexOf(entry);
-    assert(at >= 0, "a queued broadcast stands in the tier of its sends");
+    assert(at >= 0, "a queued broadcast is in the tier of its transmit count");
     tier.splice(at, 1);
     this.#length--;
     return entry;
@@ -147,7 +147,7 @@ export class GossipQueue {
       const tier = this.#tiers[sends] as Entry[];
       if (tier.length > 0) return tier.reduce((oldest, entry) => (entry.order < oldest.order ? entry : oldest));
     }
-    throw new Error("assertion failed: a queue that is too long is not empty");
+    throw new Error("assertion failed: an overfull broadcast queue is not empty");
   }
 }
 

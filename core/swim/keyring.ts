@@ -23,7 +23,7 @@ export class Keyring {
   constructor(keys: readonly Bytes[] = []) {
     for (const key of keys) {
       const refusal = this.install(key);
-      assert(refusal === undefined, `a keyring is made of keys: ${refusal}`);
+      assert(refusal === undefined, `the keyring's keys are valid: ${refusal}`);
     }
   }
 

@@ -307,7 +307,10 @@ export class Membership {
     const member = this.#table.agreed(alive.node, alive) ?? stateOf(alive.node, alive);
     if (member === undefined) return;
     if (!this.#table.put(member)) {
-      this.#delegate.log("warn", `memberlist: no room for '${alive.node}': ${this.#config.membersMax} members are known`);
+      this.#delegate.log(
+        "warn",
+        `memberlist: member limit reached, ignoring '${alive.node}': ${this.#config.membersMax} members are known`,
+      );
       return;
     }
     this.#clearSuspicion(member.name);

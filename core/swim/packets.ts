@@ -174,7 +174,7 @@ function compound(parts: readonly Bytes[]): Bytes {
 function compoundParts(content: Bytes, problems: string[]): readonly Bytes[] {
   const count = content[1];
   if (count === undefined || content.length < 2 + 2 * count) {
-    problems.push("compound is shorter than its head");
+    problems.push("compound message is shorter than its header");
     return [];
   }
   const parts: Bytes[] = [];

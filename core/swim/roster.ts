@@ -59,7 +59,7 @@ export class Roster<State extends { readonly name: string }> {
   /** Notes that one table fewer holds this number's name. */
   release(number: number): void {
     const holders = this.#holders[number] ?? 0;
-    assert(holders > 0, "only what is held is released");
+    assert(holders > 0, "a released name has a positive reference count");
     this.#holders[number] = holders - 1;
     if (holders > 1) return;
     this.#numbers.delete(this.#names[number] as string);

@@ -11,7 +11,7 @@ export function withTimeout<Value>(
   clock: Pick<Clock, "after">,
   limit: Millis,
   work: Promise<Value>,
-  message = `not done after ${limit / 1000} s`,
+  message = `timed out after ${limit / 1000} s`,
 ): Promise<Value> {
   return new Promise((resolve, reject) => {
     const timer = clock.after(limit, () => reject(new AgentError("timeout", { message })));

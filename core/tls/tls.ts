@@ -145,7 +145,7 @@ export class AgentTls {
 
   async #dial(stream: ByteStream, { datacenter, isUnverified }: Purpose, endsWithoutAlert = false): Promise<SecureStream> {
     const { dialing, verifyServerHostname } = this.#policy;
-    assert(dialing.caPem.length > 0, "the machine's authorities never vouch for a server");
+    assert(dialing.caPem.length > 0, "servers are verified by a configured CA, never by the system roots");
     const serverName = this.#serverName(datacenter);
     stream.write(Uint8Array.of(isUnverified ? firstByte.tlsInsecure : firstByte.tls));
     const secure = await this.#port.wrap(stream, "client", {

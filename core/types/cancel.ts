@@ -12,7 +12,7 @@ export interface Cancel {
  * Returns an {@link AgentError} with the code `cancelled`, for work whose caller no longer waits.
  */
 export function cancelledError(): AgentError {
-  return new AgentError("cancelled", { message: "The client went away" });
+  return new AgentError("cancelled", { message: "The client disconnected" });
 }
 
 /** Settles as `promise` does, or rejects with `reason()` on `cancel`. The work itself goes on. */

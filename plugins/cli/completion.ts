@@ -49,7 +49,7 @@ const shellFiles: readonly { readonly file: string; readonly lines: string }[] =
 /** Adds completion to the start files of the user's shells, or removes it. Prints what was done. */
 export async function changeShells({ host }: CliContext, change: "install" | "uninstall"): Promise<string> {
   const home = host.env["HOME"] ?? "";
-  if (home === "") throw new CommandError("Cannot find the start files of your shell: the variable HOME is not set");
+  if (home === "") throw new CommandError("Cannot find the startup files of your shell: the variable HOME is not set");
   const changed: string[] = [];
   const refused: string[] = [];
   for (const { file, lines } of shellFiles) {
@@ -70,5 +70,5 @@ export async function changeShells({ host }: CliContext, change: "install" | "un
     const names = shellFiles.map(({ file }) => file).join(" or ");
     throw new CommandError(`No ${names} in ${home}. Other shells: see how they use "complete -C consul consul"`);
   }
-  return `Completion ${change}ed in ${changed.join(", ")}. It holds for new shells.`;
+  return `Completion ${change}ed in ${changed.join(", ")}. It takes effect in new shells.`;
 }

@@ -32,9 +32,13 @@ export function configEntryRoutine(options: ConfigEntryRoutineOptions): LeaderRo
   const named = new Set<string>();
   const copied = copiedEntries([...entryKinds.filter((kind) => kind !== intentionsKind), ...omittedKinds], (kind) => {
     if (named.size === named.add(kind).size) return;
-    options.logger.log("warn", "The primary datacenter has config entries of a kind that is not supported. They are not copied", {
-      kind,
-    });
+    options.logger.log(
+      "warn",
+      "The primary datacenter has config entries of a kind that is not supported. They are not replicated",
+      {
+        kind,
+      },
+    );
   });
   return new Replication(options, "Config entry", (asking) => tableCopy(options, copied, asking));
 }

@@ -38,7 +38,7 @@ export const dnsPlugin: Plugin = {
   setup(context: PluginContext<undefined>): Lifecycle {
     const { agent, logger, runtime } = context;
     const { name, clock, crypto, datagrams, metrics, streams, tls } = runtime;
-    assert(datagrams !== undefined && streams !== undefined, "the host checks what a plugin needs");
+    assert(datagrams !== undefined && streams !== undefined, "the runtime has UDP and TCP sockets");
     const listening: (DatagramSocket | StreamListener)[] = [];
     return {
       async start() {

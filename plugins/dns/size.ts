@@ -103,7 +103,7 @@ export function fitReply(query: DnsQuery, flags: number, reply: Reply, transport
 export function fitForeign(query: DnsQuery, reply: Bytes, transport: Transport): Bytes {
   if (transport === "tcp" || reply.length <= udpSize(query)) return reply;
   const length = writeReply(query, word(reply, 2) | flagTruncated, nothing, true);
-  assert(length !== undefined, "a head can be written");
+  assert(length !== undefined, "a DNS header and question fit the buffer");
   return takeWritten();
 }
 
@@ -115,7 +115,7 @@ function udpSize(query: DnsQuery): number {
 
 function write(query: DnsQuery, flags: number, sections: Sections, rules: SizeRules): Bytes {
   const length = writeReply(query, flags, sections, rules.compress);
-  assert(length !== undefined, "what fits can be written");
+  assert(length !== undefined, "a trimmed DNS response fits the buffer");
   return takeWritten();
 }
 

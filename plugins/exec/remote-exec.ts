@@ -117,7 +117,7 @@ export class RemoteExec {
       const { answer } = await store.read<"kvGet">({ kind: "kvGet", key }, { consistency, token: tokens.get("agent") });
       if (answer === undefined) continue;
       const job = jobIn(answer.value);
-      if (job === undefined) logger.log("error", "failed to decode remote exec spec", { error: "not a job" });
+      if (job === undefined) logger.log("error", "failed to decode remote exec spec", { error: "invalid job" });
       return job;
     }
     logger.log("debug", "remote exec aborted, job spec missing");

@@ -82,16 +82,16 @@ export class Origin {
     const index = Number(headers["x-consul-index"]);
     const permissions = headers["x-consul-permissions"];
     if (!Number.isSafeInteger(index) || index < 1 || permissions === undefined)
-      throw failure("its answer lacks X-Consul-Index or X-Consul-Permissions. Upgrade it, or let its proxy pass these headers");
+      throw failure("its response lacks X-Consul-Index or X-Consul-Permissions. Upgrade it, or let its proxy pass these headers");
     const changes = () => {
-      if (truncated) throw failure(`its answer has more than ${answerBytesMax} bytes. Select less, or limit the token`);
+      if (truncated) throw failure(`its response has more than ${answerBytesMax} bytes. Select less, or limit the token`);
       // Flags have 64 bits, which a number would round.
       const json = stream.prefix === undefined ? text(body) : text(body).replace(/"Flags": ?(\d+)/g, '"Flags":"$1"');
       try {
         const list: unknown = JSON.parse(json);
         if (Array.isArray(list) && (cursor !== undefined || list.at(-1)?.Kind === "ready")) return list;
       } catch {} // the parser's error would quote the text, and so perhaps the token
-      throw failure("its answer is no complete list of changes");
+      throw failure("its response is not a complete list of changes");
     };
     const age = Number(/^\d{1,13}$/.exec(headers["x-consul-lastcontact"] ?? "")?.[0] ?? 0);
     return { changes, age, cursor: { index, permissions }, isLast: cursor === undefined || body.length < lastPageBytesMax };

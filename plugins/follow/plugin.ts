@@ -66,7 +66,7 @@ function guard(replica: Replica): HttpMiddleware["handler"] {
     if (hasLoaded || (limit.kind !== "invalid" && limit.millis > 0 && age > limit.millis)) {
       await context.res.body?.cancel();
       context.res = undefined;
-      const reason = hasLoaded ? "has loaded other data during this request" : `is ${age} ms old, which is above max_stale`;
+      const reason = hasLoaded ? "reloaded its data during this request" : `is ${age} ms old, which is above max_stale`;
       context.res = unavailable(`The replica ${reason}. Try again`);
     } else context.res.headers.set("X-Consul-LastContact", String(age));
     return undefined;

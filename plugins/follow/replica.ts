@@ -117,7 +117,7 @@ export class Replica {
   }
 
   async stop(): Promise<void> {
-    this.#cancel.abort(new AgentError("closed", { message: "The agent stops" }));
+    this.#cancel.abort(new AgentError("closed", { message: "The agent is stopping" }));
     await this.#running;
   }
 
@@ -279,11 +279,11 @@ export class Replica {
   async #write(ops: readonly TxnOp[]): Promise<void> {
     const { server } = this.#options;
     for (let from = 0; from < ops.length; ) {
-      if (this.#cancel.aborted) throw new AgentError("closed", { message: "The agent stops" });
+      if (this.#cancel.aborted) throw new AgentError("closed", { message: "The agent is stopping" });
       const part = ops.slice(from, from + countOfFirst(ops, from));
       const result = await server.raft.write({ kind: "txn", ops: part, now: server.store.now() });
       const refusal = result.kind === "rejected" ? result.message : result.kind === "txn" ? result.errors[0]?.what : undefined;
-      if (refusal !== undefined) throw new AgentError("rejected", { message: `a row was refused here: ${refusal}` });
+      if (refusal !== undefined) throw new AgentError("rejected", { message: `failed to apply a replicated record: ${refusal}` });
       from += part.length;
     }
   }

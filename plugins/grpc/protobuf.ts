@@ -189,11 +189,11 @@ function integer(value: bigint): number | bigint {
 }
 
 function bytesOf(raw: Raw): Bytes {
-  if (typeof raw !== "object") throw new Error("a string or a message is a number");
+  if (typeof raw !== "object") throw new Error("wrong wire type for a string or message field");
   return raw;
 }
 
 function varintOf(raw: Raw): bigint {
-  if (typeof raw !== "bigint") throw new Error("an integer has another type");
+  if (typeof raw !== "bigint") throw new Error("wrong wire type for an integer field");
   return raw;
 }

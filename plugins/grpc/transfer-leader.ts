@@ -27,5 +27,5 @@ export function transferLeaderMethod(acl: AclApi, cluster: Pick<ClusterApi, "tra
 
 export async function askForTransfer(dialer: Dialer, id: string | undefined, where: WriteOptions): Promise<void> {
   const answer = await callOnce(dialer, transferLeaderPath, encodeMessage(transferLeaderRequest, { ID: id ?? "" }), where);
-  if (!decodeMessage(transferLeaderResponse, answer).flag("Success")) throw rejected("The leader has not handed over");
+  if (!decodeMessage(transferLeaderResponse, answer).flag("Success")) throw rejected("The leadership transfer failed");
 }

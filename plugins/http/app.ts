@@ -50,7 +50,7 @@ const uiIsOff =
 const writeNotRedirected =
   'Nothing was changed: the path has "//", "." or "..", or lacks its last slash, and a write is never redirected. ' +
   "Look for an empty variable, or a slash at the end of the agent's address. " +
-  "If the name really is like that, escape its slashes as %2F and its dots as %2E.";
+  "If the name is correct, escape its slashes as %2F and its dots as %2E.";
 
 const noQuery = parseQueryString("") as QueryValues;
 

@@ -71,7 +71,7 @@ async function readBounded(stream: ReadableStream<Uint8Array>, bytesMax: number)
 }
 
 function gone(cause: unknown): never {
-  throw new AgentError("connection-closed", { message: "The client went away before its request was complete", cause });
+  throw new AgentError("connection-closed", { message: "The client disconnected before its request was complete", cause });
 }
 
 /** Returns the path and the query of a URL without changing them. */

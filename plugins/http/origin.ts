@@ -30,7 +30,7 @@ export function refuseForeignPage(config: AgentConfig, request: Asked, scheme: "
     return refusal("Browsers may not use this agent under the name", name, "allowed_hosts");
   const origin = request.header("origin")?.toLowerCase();
   if (isReadMethod(request.method) || isSameOrigin(request, origin) || isAllowedOrigin(config, origin)) return undefined;
-  return refusal("This agent takes no changes from pages of the origin", origin ?? "null", "allowed_origins");
+  return refusal("This agent rejects cross-origin writes from the origin", origin ?? "null", "allowed_origins");
 }
 
 /**

@@ -79,7 +79,9 @@ class HttpService implements Lifecycle {
     const answer = await this.#app.handle(request);
     if (answer.stream === undefined) return request.method === "HEAD" ? { ...answer, body: emptyBytes } : answer;
     await answer.stream.cancel();
-    throw new AgentError("not-supported", { message: `${redact(request.target)} streams its answer` });
+    throw new AgentError("not-supported", {
+      message: `${redact(request.target)} has a streaming response, which this call does not support`,
+    });
   }
 
   async #listen(scheme: "http" | "https", at: ListenAddress, app: HttpApp, handle: HttpApp["handle"]): Promise<ListenAddress> {

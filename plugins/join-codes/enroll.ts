@@ -50,7 +50,7 @@ export async function enroll({ runtime, sources, settings, print }: ConfigDefaul
   // The first server at a rendezvous does begin the cluster.
   const begins = sources.devMode || settings.get("bootstrap") === true || settings.get("bootstrap_expect") === 1;
   if (begins && code.issuer.kind === "server")
-    throw refuse("The join code leads to a cluster that exists, but -dev and -bootstrap begin a new one. Leave them out");
+    throw refuse("The join code is for an existing cluster, but -dev and -bootstrap begin a new one. Leave them out");
   const { clock, crypto, host, streams, httpClient, openStorage, tls } = runtime;
   if (!host || !streams || !httpClient || !openStorage)
     throw refuse(`Cannot use a join code: the runtime "${runtime.name}" has no sockets or no files. Leave join_code out`);

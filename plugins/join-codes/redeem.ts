@@ -107,7 +107,7 @@ async function ask(enrollment: TlsEnrollment, runtime: EnrollRuntime): Promise<G
       ? await askServer(issuer.address, request, runtime, enrollment)
       : { answer: await askRendezvous(issuer.url, request, runtime), demandsTls: false };
   const outcome = await openAnswer(web, enrollment, answer);
-  if (outcome === undefined) throw refuse("the answer does not come from the code's issuer");
+  if (outcome === undefined) throw refuse("the response does not come from the code's issuer");
   // A grant without TLS is useless at such a server. The key pair may ask again at no cost.
   return typeof outcome !== "string" && demandsTls && enrollment.lacksTls && outcome.tls === undefined ? "needs-tls" : outcome;
 }
@@ -150,7 +150,7 @@ async function askRendezvous(url: string, request: RedeemRequest, { httpClient }
     responseBytesMax: answerBytesMax,
     closeAfter: true,
   });
-  if (status !== 200) throw refuse(`the answer has the status ${status}`);
+  if (status !== 200) throw refuse(`the response has the status ${status}`);
   const answer = JSON.parse(text(body)) as Json;
   return isObject(answer) ? answer : {};
 }

@@ -102,7 +102,7 @@ function permissionFor({ agent }: Owner, repair: Repair): Permission {
 
 /** Like `permissionFor`. Without a valid proof, the sender does not learn whether the ID exists. */
 async function confirmedPermission(owner: Owner, repair: Repair, isAllowed: IsAllowed): Promise<Permission> {
-  const unconfirmed = refused(owner, "the servers do not confirm the request");
+  const unconfirmed = refused(owner, "the servers did not confirm that the request is authorized");
   let needed: Permission;
   try {
     needed = permissionFor(owner, repair);

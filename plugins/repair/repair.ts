@@ -51,8 +51,8 @@ export interface RepairsOptions extends Owner {
 /** Each text goes on after "The agent NAME". An answer is a failure only if it is empty. */
 const failures: Readonly<Record<CallOutcome["kind"], readonly [ErrorCode, string]>> = {
   answered: ["not-supported", 'runs without the plugin "repair". Use its own HTTP API.'],
-  foreign: ["not-supported", "is an original Consul, which other agents cannot ask. Use its own HTTP API."],
-  busy: ["rejected", "was not asked, because too many repairs are under way. Try again in a moment."],
+  foreign: ["not-supported", "is an original Consul, which does not accept requests from other agents. Use its own HTTP API."],
+  busy: ["rejected", "was not contacted, because too many remote requests are in progress. Try again in a moment."],
   unreached: ["timeout", "does not answer, and nothing was changed. Check that UDP reaches its gossip port."],
   lost: ["timeout", "has stopped answering, and may have carried out the request. Look at its state, or try again."],
 };
@@ -82,7 +82,7 @@ export class Repairs implements RepairApi {
       return await this.#options.rpc.call(repairCall(through(repair, config.advertiseAddr)), { ...options, datacenter });
     } catch (error) {
       if (!hasErrorCode(error, "unknown-method")) throw error;
-      const message = `The way to ${goQuote(repair.node)} leads through a server that passes no repair on: an original Consul, or one without the plugin. Use the HTTP API of that node's own agent.`;
+      const message = `The route to ${goQuote(repair.node)} goes through a server that cannot forward this request: an original Consul, or one without the plugin. Use the HTTP API of that node's own agent.`;
       throw new AgentError("not-supported", { message, cause: error });
     }
   }
@@ -171,11 +171,11 @@ function through(repair: Repair, address: string): Repair {
 function noAgent(node: string, member: Member | undefined): AgentError {
   if (member === undefined)
     return new AgentError("not-found", { message: `No agent is named ${goQuote(node)}. \`consul members\` lists all agents.` });
-  const message = `The agent ${goQuote(node)} cannot be asked: its status is "${member.status}". Start it again, or remove the node.`;
+  const message = `The agent ${goQuote(node)} cannot be contacted: its status is "${member.status}". Start it again, or remove the node.`;
   return new AgentError("rejected", { message });
 }
 
 function tooLarge(what: "request" | "answer"): AgentError {
-  const message = `The ${what} exceeds the ${callBytesMax} bytes that agents pass on. Use the HTTP API of the node's own agent.`;
+  const message = `The ${what} exceeds the ${callBytesMax} bytes that agents can forward. Use the HTTP API of the node's own agent.`;
   return new AgentError("too-large", { message });
 }

@@ -139,7 +139,11 @@ export class LastSuccess {
       if (typeof name !== "string" || typeof at !== "number" || !clusterForm.test(cluster)) return;
       if (address === this.#options.address) this.#known = { cluster, name, at };
       else
-        logger.log("warn", "this server has a new address; if all have, the earlier snapshots are no longer pruned", { cluster });
+        logger.log(
+          "warn",
+          "this server has a new address; if all servers have new addresses, the earlier snapshots are no longer pruned",
+          { cluster },
+        );
     } catch (error) {
       logger.log("warn", "cannot read the record of the last snapshot", { file, error: messageOf(error) });
     }

@@ -115,7 +115,7 @@ async function send(context: Context, s3: Settings["s3"] & { region: string }, r
   const asked = `${method} ${url.split("?")[0]}`;
   if (answer.status >= 200 && answer.status <= 299) {
     if (!answer.truncated) return answer.body;
-    throw new AgentError("storage-failed", { message: `${asked}: the answer is too long` });
+    throw new AgentError("storage-failed", { message: `${asked}: the response is too long` });
   }
   const { accessKeyId, secretAccessKey, sessionToken = "" } = credentials;
   const signature = headers["authorization"]?.split("Signature=")[1] ?? "";
@@ -157,5 +157,7 @@ function parsePage(xml: Bytes): { keys: readonly string[]; next: string | undefi
     root = "";
   }
   if (root === "ListBucketResult") return { keys, next };
-  throw new AgentError("storage-failed", { message: "the answer is no list of a bucket. Check snapshot_schedule.s3.endpoint" });
+  throw new AgentError("storage-failed", {
+    message: "the response is not a bucket listing. Check snapshot_schedule.s3.endpoint",
+  });
 }

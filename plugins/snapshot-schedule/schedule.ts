@@ -151,7 +151,7 @@ export class Schedule {
     await this.#confirmLeadership(cancel);
     this.#error = "";
     await last.publish({ cluster, name, at });
-    logger.log("info", isStored ? "found the scheduled snapshot" : "saved a scheduled snapshot", { name });
+    logger.log("info", isStored ? "the scheduled snapshot already exists" : "saved a scheduled snapshot", { name });
     await this.#prune(target, this.#filesOf(cluster, names), name, cancel);
   }
 
@@ -211,7 +211,7 @@ export class Schedule {
       () => "",
       (error: unknown) => `. It was not removed: ${messageOf(error)}`,
     );
-    throw new AgentError("storage-failed", { message: `the target has damaged ${name}: ${damage}${kept}` });
+    throw new AgentError("storage-failed", { message: `failed to verify the stored snapshot ${name}: ${damage}${kept}` });
   }
 
   async #save(cancel: Cancel): Promise<Bytes> {
@@ -255,8 +255,12 @@ export class Schedule {
     }
     const cause = errors.find((error) => !hasErrorCode(error, "rejected"));
     if (cause !== undefined)
-      throw new AgentError("storage-failed", { message: `${verified} is good, but pruning failed: ${messageOf(cause)}`, cause });
-    if (errors.length > 0) logger.log("info", "the target still retains old snapshots", { reason: messageOf(errors[0]) });
+      throw new AgentError("storage-failed", {
+        message: `${verified} was saved, but pruning failed: ${messageOf(cause)}`,
+        cause,
+      });
+    if (errors.length > 0)
+      logger.log("info", "the storage's retention policy prevents pruning old snapshots", { reason: messageOf(errors[0]) });
   }
 
   #secondsSince(time: EpochMillis): number {

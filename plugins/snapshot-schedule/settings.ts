@@ -63,7 +63,7 @@ function block(section: unknown, where: string, keys: readonly string[]): Readon
   const [only, ...others] = [section as Json].flat();
   if (!isObject(only) || others.length > 0) refuse(where, "must be one block");
   const unknown = Object.keys(only).find((key) => !keys.includes(key));
-  if (unknown !== undefined) refuse(`${where}.${unknown}`, `is no key. The keys are ${keys.join(", ")}`);
+  if (unknown !== undefined) refuse(`${where}.${unknown}`, `is not a known key. The keys are ${keys.join(", ")}`);
   return only;
 }
 

@@ -52,7 +52,7 @@ async function runProgram(
   cancel: Cancel,
 ): Promise<void> {
   if (processes === undefined) {
-    logger.log("error", "Failed to run watch handler", { watch_handler: shown, error: "this runtime runs no programs" });
+    logger.log("error", "Failed to run watch handler", { watch_handler: shown, error: "this runtime cannot run programs" });
     return;
   }
   const command = {

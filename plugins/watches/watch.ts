@@ -111,10 +111,10 @@ function read({ status, index, body }: WatchAnswer, watch: WatchQuery): WatchUpd
   const reached = index !== undefined && /^\d{1,20}$/.test(index) ? BigInt(index) : 0n;
   // Without an index the next query would not block. So such an answer counts as a failure, and the
   // next query waits longer and longer.
-  if (hasIndex && reached < 1n) throw failed("the answer has no X-Consul-Index");
+  if (hasIndex && reached < 1n) throw failed("the response has no X-Consul-Index");
   if (status === 404) return { index: reached, shown: watch.show(undefined) };
   const content = strictText(body);
-  if (content === undefined) throw failed("The answer is not valid UTF-8: is this the address of a Consul agent?");
+  if (content === undefined) throw failed("The response is not valid UTF-8: is this the address of a Consul agent?");
   return { index: reached, shown: watch.show(parseExactJson(content)) };
 }
 

@@ -69,7 +69,7 @@ const scripts: readonly (readonly [line: string, code: number, output: RegExp])[
 ];
 
 describe("the playground's shell", () => {
-  it("runs the lines of tutorials, and names the mistakes in others", () =>
+  it("the playground shell runs pipes, redirections, consul, curl and dig, and reports invalid lines", () =>
     inSession(async (session) => {
       for (const [line, code, output] of scripts) {
         const got = await outcome(session, line);
@@ -78,7 +78,7 @@ describe("the playground's shell", () => {
       }
     }));
 
-  it("fails requests to a killed agent, also those under way, and restarts it with its services", () =>
+  it("the playground fails new and pending requests to a killed agent, and restarts it with its services", () =>
     inSession(async (session, requests, cluster) => {
       await session.run("consul services register -name=db");
       const asked = requests.length;
@@ -93,7 +93,7 @@ describe("the playground's shell", () => {
       await eventually(session, "dig +short db.service.consul", /^127.83.0.4\n$/);
     }));
 
-  it("restarts an agent that has left, but not twice at once", () =>
+  it("the playground restarts an agent that has left, and rejects a second concurrent restart", () =>
     inSession(async (session, _, cluster) => {
       assert.match((await outcome(session, "consul leave")).output, /Graceful leave complete/);
       await eventually(session, "agents", /client-1 .* Stopped/);
@@ -103,7 +103,7 @@ describe("the playground's shell", () => {
       await eventually(session, "consul members -http-addr=client-2:8500", /client-1 .* alive/);
     }));
 
-  it("keeps a client with its server in a partition, also over a restart", () =>
+  it("the playground keeps a partition across a server restart, until `heal`", () =>
     inSession(async (session) => {
       await session.run("consul kv put a old");
       await eventually(session, "consul kv get -stale -http-addr=server-1:8500 a", /old/);
@@ -114,7 +114,7 @@ describe("the playground's shell", () => {
       await eventually(session, "consul kv get -stale -http-addr=server-1:8500 a", /new/);
     }));
 
-  it("passes tokens on", () =>
+  it("the playground shell sends the token from CONSUL_HTTP_TOKEN or `curl -H` only with that command", () =>
     inSession(async (session, requests) => {
       await session.run(`CONSUL_HTTP_TOKEN=one consul kv get a; consul kv get a; curl -H 'X-Consul-Token: two' ${kv}/a`);
       assert.deepEqual(
@@ -123,7 +123,7 @@ describe("the playground's shell", () => {
       );
     }));
 
-  it("completes programs, flags, agents, keys, names and files", () =>
+  it("the playground shell completes programs, flags, agents, KV keys, DNS names and files", () =>
     inSession(async (session) => {
       await session.run("consul kv put 'app/a;b' 1");
       const lines = {
@@ -141,7 +141,7 @@ describe("the playground's shell", () => {
       assert.match(session.screen.value.at(-1)?.text ?? "", /keygen/);
     }));
 
-  it("drops the oldest output of a full screen", () =>
+  it("the playground shell drops the oldest output when its scrollback is full", () =>
     inSession(async (session) => {
       session.print("output", `${"x".repeat(1e6)}end`);
       assert.deepEqual(

@@ -21,7 +21,7 @@ function chat(seed: number, faults: { loss: number; duplication: number }): Prom
 }
 
 describe("the simulated world", () => {
-  it("the same seed gives the same history, another seed another", async () => {
+  it("the simulator produces the same history for the same seed, and another for another seed", async () => {
     const faults = { loss: 100, duplication: 100 };
     const first = await chat(1, faults);
     assert.ok(first.length > 50);
@@ -29,12 +29,12 @@ describe("the simulated world", () => {
     assert.notDeepEqual(await chat(2, faults), first);
   });
 
-  it("loss loses, duplication doubles", async () => {
+  it("the simulated network drops every datagram at full loss and doubles it at full duplication", async () => {
     assert.equal((await chat(3, { loss: 1000, duplication: 0 })).length, 0);
     assert.equal((await chat(3, { loss: 0, duplication: 1000 })).length, 200);
   });
 
-  it("a power failure loses what is not durable, keeps what is, and stops the host's timers", async () => {
+  it("a simulated power failure keeps durable files, leaves no partial file and stops the host's timers", async () => {
     const world = new World(4);
     const host = world.host("a");
     host.disk.faults.latencyMin = host.disk.faults.latencyMax = 10;
@@ -55,7 +55,7 @@ describe("the simulated world", () => {
     assert.ok(lost === undefined || text(lost) === "2", "all or nothing");
   });
 
-  it("a process that dies resets its connections; a machine without power leaves the other side waiting until it is back", async () => {
+  it("a simulated process crash resets connections at once, a power failure only after the restart", async () => {
     for (const how of ["process", "power"] as const) {
       const world = new World(5);
       const [a, b] = [world.host("a"), world.host("b")];
@@ -75,7 +75,7 @@ describe("the simulated world", () => {
     }
   });
 
-  it("bytes sent into a partition arrive, in order, when it heals", async () => {
+  it("the simulated network delivers bytes written during a partition in order when it heals", async () => {
     const world = new World(6);
     const [a, b] = [world.host("a"), world.host("b")];
     let heard = "";
@@ -101,8 +101,8 @@ describe("the simulated world", () => {
   });
 });
 
-describe("a bad simulated network", () => {
-  it("turns one bit of a datagram", async () => {
+describe("simulated network faults", () => {
+  it("the simulated network's corruption fault flips one bit of a datagram", async () => {
     const world = new World(8);
     world.network.faults.corruption = 1000;
     const [a, b] = [world.host("a"), world.host("b")];
@@ -119,7 +119,7 @@ describe("a bad simulated network", () => {
     assert.deepEqual([heard.length, ones], [100, 1]);
   });
 
-  it("cuts a connection in the middle of what it carries", async () => {
+  it("the simulated network's streamCuts fault resets a connection in the middle of a write", async () => {
     const world = new World(9);
     const [a, b] = [world.host("a"), world.host("b")];
     const arrived = new Promise<string>((resolve) => {

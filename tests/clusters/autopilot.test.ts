@@ -29,7 +29,7 @@ interface State {
 
 const path = "/v1/operator/autopilot/";
 
-describe("the health of three servers", () => {
+describe("autopilot with three servers", () => {
   let group: Group;
   before(async () => {
     // This group's configuration keeps dead servers.
@@ -65,7 +65,7 @@ describe("the health of three servers", () => {
       .sort()
       .join();
 
-  it("is the same whoever is asked, and one may be lost", async () => {
+  it("GET /v1/operator/autopilot/health lists the same servers and FailureTolerance 1 on every server", async () => {
     const answers = await until(group.servers, (asked) => {
       const terms = new Set(asked.flatMap(({ Servers }) => (Servers ?? []).map(({ LastTerm }) => LastTerm)));
       return asked.every(({ Healthy, FailureTolerance }) => Healthy && FailureTolerance === 1) && terms.size === 1;
@@ -75,7 +75,7 @@ describe("the health of three servers", () => {
     assert.equal(names(answers[0] as Health), group.servers.map(({ name }) => name).join());
   });
 
-  it("has the settings of the first leader's configuration until someone changes them, at any server", async () => {
+  it("autopilot settings come from the config file until `set-config` on any server changes them", async () => {
     const [one, other] = group.servers as [Server, Server, Server];
     const shown = async (server: Server): Promise<string> =>
       (await server.agent.insist(["operator", "autopilot", "get-config"])).stdout;
@@ -91,7 +91,7 @@ describe("the health of three servers", () => {
     assert.equal(late.body.trim(), "false");
   });
 
-  it("is shown in detail by any server, with the leader's and the voters' IDs", async () => {
+  it("GET /v1/operator/autopilot/state returns the IDs and statuses of the leader and the voters", async () => {
     const state = await insist(
       async () => (await (group.servers[1] as Server).agent.json(`${path}state`)) as State,
       ({ Healthy, Voters }) => Healthy && Voters.length === 3,
@@ -105,7 +105,7 @@ describe("the health of three servers", () => {
     assert.match(stdout, /^Healthy: +true\nFailure Tolerance: +1\n/);
   });
 
-  it("another server leads when an operator asks for it, whichever server is asked", async () => {
+  it("`consul operator raft transfer-leader -id` sent to a follower makes the given server the leader", async () => {
     const before = await group.leader();
     const follower = group.servers.find((server) => server !== before) as Server;
     const wanted = group.servers.find((server) => server !== before && server !== follower) as Server;
@@ -116,10 +116,10 @@ describe("the health of three servers", () => {
     assert.equal((await group.leader()).name, wanted.name);
     const refused = await follower.agent.request("POST", "/v1/operator/raft/transfer-leader?id=nobody");
     assert.equal(refused.status, 500);
-    assert.match(refused.body, /no server with the ID "nobody" has a vote/);
+    assert.match(refused.body, /no server with the ID "nobody" is a voter/);
   });
 
-  it("is bad while one is dead, and good again once that one is taken out, which the settings allow at run time", async () => {
+  it("autopilot reports unhealthy with a dead server, and healthy once -cleanup-dead-servers removes it", async () => {
     const leader = await group.leader();
     const dead = group.servers.find((server) => server !== leader) as Server;
     const rest = group.servers.filter((server) => server !== dead);

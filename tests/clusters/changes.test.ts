@@ -3,7 +3,7 @@ import { assert, describe, it } from "../support/harness.ts";
 import { type ChangeJson, openChanges, take } from "../support/server-sent-events.ts";
 
 describe("the stream of changes in a cluster", () => {
-  it("goes on through the death of the leader, and is the same after all servers were killed", async (test) => {
+  it("GET /v1/changes keeps streaming through a leader crash, and has the same history after a full restart", async (test) => {
     const group = await Group.start({
       hcl: 'raft_snapshot_threshold = 5 raft_snapshot_interval = "100ms" raft_trailing_logs = 5',
     });

@@ -34,7 +34,7 @@ describe("three servers with -bootstrap-expect=3", () => {
     await Promise.all([group?.stop(), extra?.stop()]);
   });
 
-  it("form one group, of which every server says the same", async () => {
+  it("three servers with -bootstrap-expect=3 form one cluster and report the same Raft peers", async () => {
     await group.leader();
     const peers = await Promise.all(servers.map(async ({ agent }) => (await agent.json("/v1/status/peers")) as string[]));
     for (const said of peers) assert.deepEqual(said.sort(), servers.map(({ ports }) => `127.0.0.1:${ports.server}`).sort());
@@ -43,7 +43,7 @@ describe("three servers with -bootstrap-expect=3", () => {
     assert.equal(stdout.match(/leader {4}true/g)?.length, 1);
   });
 
-  it("take a write at any of them, and show it at once at every other", async () => {
+  it("a KV write to any server is immediately visible to default and consistent reads on every server", async () => {
     for (const { ports, name } of servers) {
       await write(ports.http, "round", name);
       for (const other of servers)
@@ -54,7 +54,7 @@ describe("three servers with -bootstrap-expect=3", () => {
     }
   });
 
-  it("have every server in the catalog, healthy, with the service consul", async () => {
+  it("every server is registered in the catalog as a passing instance of the consul service", async () => {
     const entries = await until<{ Node: { Node: string } }[]>(
       (servers[2] as Server).ports.http,
       "/v1/health/service/consul?passing",
@@ -63,7 +63,7 @@ describe("three servers with -bootstrap-expect=3", () => {
     assert.deepEqual(entries.map(({ Node }) => Node.Node).sort(), ["s0", "s1", "s2"]);
   });
 
-  it("wake a blocking query at a follower, and renew a session there", async () => {
+  it("a follower wakes blocking queries on the leader's writes, and creates and renews sessions", async () => {
     const leading = await group.leader();
     const [follower] = group.others(leading) as [Server];
     const before = await read(follower.ports.http, "/v1/kv/round");
@@ -87,7 +87,7 @@ describe("three servers with -bootstrap-expect=3", () => {
     assert.equal((await put(`/v1/session/renew/${nobody}`)).status, 404);
   });
 
-  it("register a follower's own service in the catalog", async () => {
+  it("a service registered on a follower's agent is synced to the catalog", async () => {
     const leading = await group.leader();
     const [follower] = group.others(leading) as [Server];
     await follower.agent.request("PUT", "/v1/agent/service/register", JSON.stringify({ Name: "web", Port: 80 }));
@@ -95,7 +95,7 @@ describe("three servers with -bootstrap-expect=3", () => {
     assert.equal(found[0]?.Node, follower.name);
   });
 
-  it("go on without the leader after kill -9, lose nothing acknowledged, and show it as critical", async () => {
+  it("a cluster loses no acknowledged write after kill -9 of the leader, and marks that node critical", async () => {
     const killed = await group.leader();
     const [survivor, other] = group.others(killed) as [Server, Server];
     const acknowledged: string[] = [];
@@ -126,7 +126,7 @@ describe("three servers with -bootstrap-expect=3", () => {
     assert.deepEqual(await lost(killed), []);
   });
 
-  it("take back a follower that was stopped, with its data and its place", async () => {
+  it("a restarted follower rejoins as a Raft peer and returns the writes that it missed", async () => {
     const leading = await group.leader();
     const [follower] = group.others(leading) as [Server];
     await group.terminate(follower);
@@ -136,16 +136,16 @@ describe("three servers with -bootstrap-expect=3", () => {
     assert.equal(((await follower.agent.json("/v1/status/peers")) as string[]).length, 3);
   });
 
-  it("do not let one leave in the moment when another was killed: the third could not decide alone", async () => {
+  it("`consul leave` on a server is rejected right after another was killed, because quorum would be lost", async () => {
     const leading = await group.leader();
     const [killed, leaving] = group.others(leading) as [Server, Server];
     await group.kill(killed);
     const refused = await leaving.agent.consul(["leave"]);
-    assert.match(refused.stderr, /Not leaving: of the 2 other servers with a vote 1 is alive, which is no quorum/);
+    assert.match(refused.stderr, /Not leaving: of the 2 other voters, 1 is alive, which is not a quorum/);
     await group.restart(killed, { remembers: true });
   });
 
-  it("let a fourth join, learn and then vote, and let it leave again", async () => {
+  it("a fourth server joins, is promoted to voter, and is removed again by `consul leave`", async () => {
     const [spare] = (await portsFor(1)) as [Ports];
     extra = await group.run({ name: "s3", ports: spare, extra: [joinFirst()] });
     interface Configuration {
@@ -167,7 +167,7 @@ describe("three servers with -bootstrap-expect=3", () => {
     await answered(second.ports.http, "/v1/catalog/node/s3", ({ status, body }) => status === 200 && body.trim() === "null");
   });
 
-  it("refuse an agent of another datacenter, and one with a member's ID", async () => {
+  it("-join fails for an agent of another datacenter or with a member's node ID", async () => {
     const [first] = servers as [Server];
     const { Config } = (await first.agent.json("/v1/agent/self")) as { Config: { NodeID: string } };
     const [ports] = (await portsFor(1)) as [Ports];
@@ -177,7 +177,7 @@ describe("three servers with -bootstrap-expect=3", () => {
     await assert.rejects(joining("twin", `-node-id=${Config.NodeID}`), /conflicting node ID/);
   });
 
-  it("do not take in a server that has a group of its own, whose data they would overwrite", async () => {
+  it("the leader does not add a server whose data belongs to another cluster as a Raft peer", async () => {
     const [first] = servers as [Server];
     const [ports] = (await portsFor(1)) as [Ports];
     const lone = await group.run({ name: "lone", ports, extra: ["-bootstrap"] });
@@ -190,7 +190,7 @@ describe("three servers with -bootstrap-expect=3", () => {
     await lone.stop();
   });
 
-  it("lose their leader to an operator who removes it: another one takes over first, and no write waits for it", async () => {
+  it("`consul operator raft remove-peer` removes the leader, and the next write succeeds without a retry", async () => {
     const removed = await group.leader();
     const [other] = group.others(removed) as [Server];
     const address = `127.0.0.1:${removed.ports.server}`;

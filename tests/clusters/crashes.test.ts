@@ -13,7 +13,7 @@ const rounds = Number(process.env["CLUSTER_ROUNDS"] ?? 3);
 /** Number of writes acknowledged between two faults. */
 const between = 150;
 
-describe("three servers under load, some of which are killed again and again", () => {
+describe("repeated server crashes under load", () => {
   const random = seededRandom("crashes");
   let group: Group;
 
@@ -22,7 +22,7 @@ describe("three servers under load, some of which are killed again and again", (
   });
   after(() => group.stop());
 
-  it("go on after kill -9 of the leader", async () => {
+  it("a cluster under load survives repeated kill -9 of the leader without failed reads", async () => {
     const load = new Load(group, "leader", random);
     for (let round = 0; round < rounds; round++) {
       await load.acknowledged(between);
@@ -35,7 +35,7 @@ describe("three servers under load, some of which are killed again and again", (
     assert.equal(failedReads, 0, "a read is held until there is a leader");
   });
 
-  it("go on after kill -9 of a follower", async () => {
+  it("a cluster under load survives repeated kill -9 of a follower without failed reads", async () => {
     const load = new Load(group, "follower", random);
     for (let round = 0; round < rounds; round++) {
       await load.acknowledged(between);
@@ -49,7 +49,7 @@ describe("three servers under load, some of which are killed again and again", (
     assert.equal(failedReads, 0);
   });
 
-  it("are restarted one after the other in good order, and no read at the others fails", async () => {
+  it("a rolling restart under load fails no read on the other servers", async () => {
     const load = new Load(group, "rolling", random);
     for (const server of group.servers) {
       await load.acknowledged(between);
@@ -61,7 +61,7 @@ describe("three servers under load, some of which are killed again and again", (
     assert.equal(failedReads, 0);
   });
 
-  it("come back after kill -9 of all three at once, with all that was acknowledged", async () => {
+  it("a cluster keeps every acknowledged write after kill -9 of all three servers at once", async () => {
     const load = new Load(group, "all", random);
     for (let round = 0; round < rounds; round++) {
       await load.acknowledged(between);

@@ -20,7 +20,7 @@ describe("a server's data directory", () => {
   });
   after(() => group.stop());
 
-  it("that was copied while it was stopped can be restored elsewhere later, and the server rejoins", async () => {
+  it("a follower rejoins from an older copy of its data directory, restored at another path", async () => {
     const load = new Load(group, "copy", random);
     await load.acknowledged(between);
     const follower = await group.follower();
@@ -48,7 +48,7 @@ describe("a server's log", () => {
   });
   after(() => group.stop());
 
-  it("that is far behind what the others keep of the log is brought up to date by a snapshot", async () => {
+  it("a follower that is behind the compacted Raft log catches up by installing a snapshot", async () => {
     const load = new Load(group, "behind", random);
     await load.acknowledged(between);
     const follower = await group.follower();
@@ -95,7 +95,7 @@ describe("a server whose disk is full", () => {
   });
 
   for (const role of ["follower", "leader"] as const)
-    it(`says why, keeps its reads fresh, and writes again without a restart: the ${role}`, async () => {
+    it(`a ${role} with a full disk reports the error, serves fresh reads, and recovers without a restart`, async () => {
       const load = new Load(group, role, random);
       await load.acknowledged(between);
       const full = role === "leader" ? await group.leader() : await group.follower();
@@ -123,7 +123,7 @@ describe("a server whose disk is full", () => {
       await load.finish();
     });
 
-  it("gets a snapshot into its memory if it starts far behind, and saves it when there is room", async (test) => {
+  it("a lagging server with a full disk installs a snapshot in memory, and saves it once there is space", async (test) => {
     if (!disks.every(({ isMounted }) => isMounted)) return test.skip("needs a tmpfs");
     const load = new Load(group, "unsaved", random);
     const full = await group.follower();
@@ -143,7 +143,7 @@ describe("a server whose disk is full", () => {
     await load.finish();
   });
 
-  it("answers DNS when the others' are full, too, also after all have restarted, and holds no elections", async (test) => {
+  it("servers whose disks are all full answer DNS, even after a restart, and start no elections", async (test) => {
     if (!disks.every(({ isMounted }) => isMounted)) return test.skip("needs a tmpfs");
     const [first] = group.servers as [Server];
     assert.equal((await request(first.ports.http, "PUT", "/v1/catalog/register", database)).status, 200);
@@ -183,7 +183,7 @@ describe("a single server", () => {
     ["inodes", /no space left on device/],
     ["read-only", /read-only file system/],
   ] as const)
-    it(`starts on a disk that it cannot write, answers DNS, refuses writes, and recovers: ${shortage}`, async (test) => {
+    it(`a single server starts on an unwritable disk, answers DNS, rejects writes, and recovers: ${shortage}`, async (test) => {
       const disk = await FullDisk.make();
       test.after(() => disk.remove());
       if (!disk.isMounted) return test.skip("needs a tmpfs");
@@ -226,7 +226,7 @@ describe("a single server", () => {
 
 describe("a client agent", () => {
   for (const shortage of ["space", "inodes", "read-only"] as const)
-    it(`starts on a disk that it cannot write, reports its checks, refuses new services, and recovers: ${shortage}`, async (test) => {
+    it(`a client agent starts on an unwritable disk, syncs checks, rejects new services, and recovers: ${shortage}`, async (test) => {
       const disk = await FullDisk.make();
       test.after(() => disk.remove());
       if (!disk.isMounted) return test.skip("needs a tmpfs");

@@ -60,13 +60,13 @@ async function throughProxy(
 }
 
 describe("consul doctor", () => {
-  it("makes no CA for the service mesh", async (test) => {
+  it("`consul doctor` does not initialize the Connect CA", async (test) => {
     const agent = await start(test);
     await finds(agent, [insecure], /^No problems found/m);
     assert.deepEqual(await agent.json("/v1/connect/ca/roots?existing"), { ActiveRootID: "", TrustDomain: "", Roots: [] });
   });
 
-  it("gives no clean result if a path is missing, an answer is garbage, or the server is no agent", async (test) => {
+  it("`consul doctor` exits nonzero on a 404, a malformed response, or an HTTP server that is not an agent", async (test) => {
     const agent = await start(test);
     await finds(agent, [insecure], /^No problems found/m);
     for (const answer of [
@@ -78,14 +78,14 @@ describe("consul doctor", () => {
       assert.deepEqual([code, stdout.includes("WARNING (api)")], [2, true], stdout);
     }
     const { code, stderr } = await throughProxy(agent, [], () => [200, "<html>\u001b[2J"]);
-    assert.deepEqual([code, /not the answer of an agent.*<html> \[2J/.test(stderr)], [1, true], stderr);
+    assert.deepEqual([code, /not from a Consul agent.*<html> \[2J/.test(stderr)], [1, true], stderr);
   });
 
   for (const [name, options, skip] of [
     ["Proconsul", { args: ["-dev"] }, {}],
     ["Consul", realConsul, withConsul],
   ] as const)
-    it(`finds members that ${name} hides without saying so, whatever is skipped`, skip, async (test) => {
+    it(`consul doctor reports members that ${name}'s ACLs silently hide, even with -skip=members`, skip, async (test) => {
       const policy = acls("deny").replace("initial_management", "master");
       const server = await start(test, { ...options, args: [...options.args, "-node=seen", policy] });
       const join = `-retry-join=127.0.0.1:${server.ports.serfLan}`;
@@ -102,7 +102,7 @@ describe("consul doctor", () => {
       await finds(server, [skipped], /ACLs hide members/);
     });
 
-  it("has no finding for a healthy cluster, and tells when a token sees too little or backups fail", async (test) => {
+  it("`consul doctor` passes a healthy cluster, and warns of missing or failing backups and a weak token", async (test) => {
     const { servers, folder, createToken, start } = await secureCluster(test, 3);
     const token = `-token=${await createToken({ Policies: [{ Name: "builtin/global-read-only" }] })}`;
     const [first] = servers as [RunningAgent];
@@ -124,7 +124,7 @@ describe("consul doctor", () => {
     assert.equal((await finds(first, [], /WARNING \(token\): The token may not read \/v1\/agent\/self/)).code, 2);
   });
 
-  it("finds a failed server, and then a lost quorum", async (test) => {
+  it("`consul doctor` reports a failed server, and then a lost quorum", async (test) => {
     const group = await Group.start();
     test.after(() => group.stop());
     const { agent } = group.servers[0]!;
@@ -140,7 +140,7 @@ describe("consul doctor", () => {
     await finds(agent, ["-skip=quorum"], /WARNING \(backup\): No snapshot is saved without a leader/);
   });
 
-  it("finds ACLs, TLS and gossip encryption off, and prints JSON", async (test) => {
+  it("`consul doctor -format=json` reports that ACLs, backups, gossip encryption and TLS are off", async (test) => {
     const agent = await start(test);
     const { code, stdout } = await finds(agent, ["-format=json"], /^(?!.*"(?:quorum|api)")/s);
     const { Findings } = JSON.parse(stdout);
@@ -149,7 +149,7 @@ describe("consul doctor", () => {
     assert.equal((await finds(agent, [insecure], /There is one server/)).code, 0);
   });
 
-  it("finds closed ports, a wrong clock, an old certificate, and ACLs that allow by default", async (test) => {
+  it("`consul doctor` reports closed ports, clock skew, an expiring certificate and default-allow ACLs", async (test) => {
     const cwd = temporaryFolder();
     await run(consulPath, ["tls", "ca", "create"], { cwd });
     await run(consulPath, ["tls", "cert", "create", "-server", "-days=10"], { cwd });
@@ -172,14 +172,14 @@ describe("consul doctor", () => {
     );
   });
 
-  it("finds a server whose memory is full", async (test) => {
+  it("`consul doctor` reports a server that has reached its memory limit", async (test) => {
     const agent = await start(test, { args: ["-dev", "-log-level=info"], env: { CONSUL_MEMORY_MIB: "200" } });
     for (let key = 0; (await agent.request("PUT", `/v1/kv/k${key}`, "x".repeat(400_000))).status === 200; key++)
       assert.ok(key < 1000);
     await finds(agent, [insecure], /\(memory\): The server's data takes \d+ of \d+ MiB/);
   });
 
-  it("checks a real Consul, and finds mixed releases", withConsul, async (test) => {
+  it("`consul doctor` works against Consul 1.8.7, and reports mixed releases", withConsul, async (test) => {
     const server = await start(test, realConsul);
     assert.equal(
       (await finds(server, ["-skip=acl,tls,gossip"], /^No problems/m, /no memory limit/, /last backup is unknown/)).code,
@@ -201,12 +201,12 @@ describe("consul doctor", () => {
     );
   });
 
-  it("finds a client agent without servers", async (test) => {
+  it("`consul doctor` reports a client agent that knows no live server", async (test) => {
     const agent = await start(test, { args: ["-bind=127.0.0.1", `-data-dir=${temporaryFolder()}`], ready: /running/ });
     await finds(agent, [insecure], /CRITICAL \(quorum\): The agent knows no server that is alive/);
   });
 
-  it("exits with 1 without an agent, and for a check that does not exist", async () => {
+  it("`consul doctor` exits with 1 when no agent is reachable or -skip names an unknown check", async () => {
     const address = `-http-addr=127.0.0.1:${(await freePorts(1))[0]}`;
     for (const [args, message] of [
       [[address], /No agent answers/],
@@ -226,7 +226,7 @@ describe("consul doctor SERVICE", () => {
     ["Proconsul", {}, {}],
     ["Consul", realConsul, withConsul],
   ] as const)
-    it(`names the check or the maintenance that keeps an instance out of ${name}'s answers`, skip, async (test) => {
+    it(`consul doctor SERVICE names the check or maintenance that excludes an instance on ${name}`, skip, async (test) => {
       const agent = await start(test, options);
       await finds(agent, ["web"], /The catalog has no instance of web\./);
       await register(agent, "fine", 1, "passing");
@@ -248,7 +248,7 @@ describe("consul doctor SERVICE", () => {
       assert.equal(code, 2);
     });
 
-  it("recognizes every kind of address in DNS, and reports a DNS port that does not answer", async (test) => {
+  it("`consul doctor SERVICE` finds IPv6, hostname and tagged addresses in DNS, and reports a closed DNS port", async (test) => {
     const agent = await start(test);
     const instances = [
       { Address: "2001:DB8::1" },
@@ -263,7 +263,7 @@ describe("consul doctor SERVICE", () => {
     assert.match(stdout, /WARNING \(api\): DNS was not checked/);
   });
 
-  it("names the token for DNS, a failed sync at any agent, and a failed node", async (test) => {
+  it("`consul doctor SERVICE` reports a missing DNS token, a failed anti-entropy sync and a failed node", async (test) => {
     const server = await start(test, { args: ["-dev", "-node=server", acls("deny")] });
     const args = ["-node=app", "-bind=127.0.0.1", `-data-dir=${temporaryFolder()}`, acls("deny")];
     const client = await start(test, {

@@ -82,14 +82,14 @@ describe("two datacenters", () => {
     for (const agent of [client, servers?.a1, servers?.a2, servers?.b1]) await agent?.stop();
   });
 
-  it("are one pool of servers, the second server of the first brought along by its neighbour", async () => {
+  it("the WAN pool has all servers of two datacenters, including one that only joined the LAN", async () => {
     for (const agent of Object.values(servers))
       await shows(agent, ["members", "-wan"], /^a1\.dc1 .*alive.*dc1[\s\S]*^a2\.dc1 .*alive.*dc1[\s\S]*^b1\.dc2 .*alive.*dc2/m);
     await shows(servers.a2, ["catalog", "datacenters"], /^dc1\ndc2\n$/);
     await shows(servers.b1, ["catalog", "datacenters"], /^dc2\ndc1\n$/);
   });
 
-  it("hold their own keys, and read and write each other's through any agent, a client too", async () => {
+  it("`consul kv -datacenter` reads and writes another datacenter's keys through servers and clients", async () => {
     for (const agent of [servers.a1, servers.a2, client]) {
       await shows(agent, ["kv", "put", "-datacenter=dc2", "k", agent.address], /^Success!/);
       assert.equal((await servers.b1.insist(["kv", "get", "k"])).stdout, `${agent.address}\n`);
@@ -101,7 +101,7 @@ describe("two datacenters", () => {
     await answers(client, "/v1/kv/k?dc=dc9", "rpc error making call: No path to datacenter");
   });
 
-  it("find each other's services by DNS, at a client too", needsDig, async () => {
+  it("DNS on servers and clients resolves the services and nodes of another datacenter", needsDig, async () => {
     const service = JSON.stringify({ Name: "web", Port: 80 });
     assert.equal((await servers.b1.request("PUT", "/v1/agent/service/register", service)).status, 200);
     await shows(servers.a1, ["catalog", "services", "-datacenter=dc2"], /^web$/m);
@@ -112,14 +112,14 @@ describe("two datacenters", () => {
     }
   });
 
-  it("say so at once when the other one is gone, and go on", async () => {
+  it("requests to a failed datacenter return an error while local writes still succeed", async () => {
     await servers.b1.stop();
     await shows(servers.a1, ["members", "-wan"], /^b1\.dc2 .*failed/m);
     await answers(servers.a1, "/v1/kv/k?dc=dc2", "Remote DC has no server currently reachable");
     assert.equal((await servers.a1.insist(["kv", "put", "local", "1"])).stdout, "Success! Data written to: local\n");
   });
 
-  it("find each other again when it is back, though nothing tells it where to join", async () => {
+  it("a restarted server rejoins the WAN pool without any join flag", async () => {
     servers.b1 = await start(b1, "-server", "-bootstrap");
     await servers.b1.said(/Re-joined to previously known node/);
     for (const agent of Object.values(servers)) await shows(agent, ["members", "-wan"], /^b1\.dc2 .*alive/m);
@@ -127,7 +127,7 @@ describe("two datacenters", () => {
     await shows(servers.b1, ["kv", "get", "-datacenter=dc1", "local"], /^1$/m);
   });
 
-  it("forget a server that failed when an operator names it, with its datacenter or without", async () => {
+  it("`consul force-leave` removes a failed server from the WAN pool, with or without the datacenter suffix", async () => {
     await servers.a2.stop();
     await shows(servers.b1, ["members", "-wan"], /^a2\.dc1 .*failed/m);
     await shows(servers.a1, ["members"], /^a2 .*failed/m);
@@ -139,7 +139,7 @@ describe("two datacenters", () => {
     await shows(servers.b1, ["members", "-wan"], /^(?![\s\S]*^a2\.dc1)Node /m);
   });
 
-  it("part when the last server of one leaves, which leaves both pools", async () => {
+  it("`consul leave` on a datacenter's last server removes that datacenter from the federation", async () => {
     assert.equal((await servers.b1.consul(["leave"])).stdout, "Graceful leave complete\n");
     await shows(servers.a1, ["members", "-wan"], /^b1\.dc2 .*left/m);
     await answers(servers.a1, "/v1/kv/k?dc=dc2", "No path to datacenter");
@@ -148,7 +148,7 @@ describe("two datacenters", () => {
 });
 
 describe("-join-wan", () => {
-  it("joins before the agent is ready, and ends it where nobody answers", async () => {
+  it("-join-wan joins the WAN pool at startup, and fails the startup if the address is unreachable", async () => {
     const first = await start({ ...a1, name: "c1", address: `${network}.5` }, "-server", "-bootstrap");
     const second = await start({ ...b1, name: "c2", address: `${network}.6` }, "-server", "-bootstrap", `-join-wan=${network}.5`);
     try {

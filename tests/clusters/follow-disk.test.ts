@@ -15,7 +15,7 @@ const hasKeys = (agent: AgentHandle, count: number) =>
   );
 
 describe("a replica whose disk is full", () => {
-  it("starts, keeps its rows when a large change arrives, and catches up when there is room", async (test) => {
+  it("a `follow` replica with a full disk starts, keeps its old keys, and catches up once there is space", async (test) => {
     const disk = await FullDisk.make();
     if (!disk.isMounted) return test.skip("a limit on file sizes would apply to the test itself");
     await using origin = await createAgent();
@@ -36,7 +36,7 @@ describe("a replica whose disk is full", () => {
     await hasKeys(replica, 201);
   });
 
-  it("answers 503 after a restart, and not an empty state, if its token was deleted meanwhile", async (test) => {
+  it("a `follow` replica whose token was deleted while its disk was full returns 503 after a restart", async (test) => {
     const disk = await FullDisk.make();
     if (!disk.isMounted) return test.skip("a limit on file sizes would apply to the test itself");
     const acl = { enabled: true, default_policy: "deny", tokens: { master: "root", agent: "root" } };

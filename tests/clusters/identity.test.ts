@@ -41,33 +41,36 @@ describe("the identity of servers", () => {
     assert.equal((await read(http, "/v1/kv/before?raw")).body, "the move");
   });
 
-  itWithCleanup("a server whose log conflicts exits with 1, and starts again only with an empty data directory", async (test) => {
-    const group = await Group.start();
-    test.after(() => group.stop());
-    const leader = await group.leader();
-    const [behind, ahead] = group.others(leader) as [Server, Server];
-    await write(behind.ports.http, "common", "to both");
-    await group.fresh();
-    await group.kill(behind);
-    await write(ahead.ports.http, "only", "in the old cluster");
-    await group.fresh();
-    await Promise.all([leader, ahead].map((server) => group.terminate(server)));
+  itWithCleanup(
+    "a server whose Raft log conflicts with the leader's exits with 1, and rejoins once its data is erased",
+    async (test) => {
+      const group = await Group.start();
+      test.after(() => group.stop());
+      const leader = await group.leader();
+      const [behind, ahead] = group.others(leader) as [Server, Server];
+      await write(behind.ports.http, "common", "to both");
+      await group.fresh();
+      await group.kill(behind);
+      await write(ahead.ports.http, "only", "in the old cluster");
+      await group.fresh();
+      await Promise.all([leader, ahead].map((server) => group.terminate(server)));
 
-    const id = readFileSync(join(behind.folder, "node-id"), "utf8").trim();
-    writeFileSync(join(behind.folder, "raft/peers.json"), JSON.stringify([{ id, address: addressOf(behind) }]));
-    await group.restart(behind);
-    await group.begin(ahead);
-    const { code } = await patiently(ahead.agent.ended(), () => `the server still runs:\n${ahead.agent.output}`);
-    assert.equal(code, 1);
-    const message = new RegExp(`The log of the leader ${id} contradicts this server's entry \\d+`);
-    assert.match(ahead.agent.output, message);
-    assert.match(readFileSync(join(ahead.folder, "raft/conflict"), "utf8"), message);
-    await assert.rejects(group.begin(ahead), /ended with code 1 before it ran.*remove the file raft\/conflict/s);
+      const id = readFileSync(join(behind.folder, "node-id"), "utf8").trim();
+      writeFileSync(join(behind.folder, "raft/peers.json"), JSON.stringify([{ id, address: addressOf(behind) }]));
+      await group.restart(behind);
+      await group.begin(ahead);
+      const { code } = await patiently(ahead.agent.ended(), () => `the server still runs:\n${ahead.agent.output}`);
+      assert.equal(code, 1);
+      const message = new RegExp(`The log of the leader ${id} contradicts this server's entry \\d+`);
+      assert.match(ahead.agent.output, message);
+      assert.match(readFileSync(join(ahead.folder, "raft/conflict"), "utf8"), message);
+      await assert.rejects(group.begin(ahead), /ended with code 1 before it ran.*remove the file raft\/conflict/s);
 
-    rmSync(ahead.folder, { recursive: true });
-    await group.restart(ahead);
-    await votersAre([behind, ahead]);
-    assert.equal((await read(ahead.ports.http, "/v1/kv/common?raw&stale")).body, "to both");
-    assert.equal((await read(ahead.ports.http, "/v1/kv/only?raw&stale")).status, 404);
-  });
+      rmSync(ahead.folder, { recursive: true });
+      await group.restart(ahead);
+      await votersAre([behind, ahead]);
+      assert.equal((await read(ahead.ports.http, "/v1/kv/common?raw&stale")).body, "to both");
+      assert.equal((await read(ahead.ports.http, "/v1/kv/only?raw&stale")).status, 404);
+    },
+  );
 });

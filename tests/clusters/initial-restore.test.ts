@@ -34,7 +34,7 @@ async function firstAnswer(agent: RunningAgent, method: string, path: string, bo
 }
 
 describe("a server with -restore", () => {
-  it("does not start with a file that is missing, corrupt, or holds what is not kept", async () => {
+  it("`consul agent -restore` fails on a snapshot that is missing, truncated or has unsupported records", async () => {
     const cut = join(folder, "cut.snap");
     writeFileSync(cut, readFileSync(recorded("1.21-plain")).subarray(0, 900));
     await assert.rejects(start(9, "-bootstrap", "-restore=none.snap"), /-restore none\.snap: open none\.snap: no such file/);
@@ -42,7 +42,7 @@ describe("a server with -restore", () => {
     await assert.rejects(start(9, "-bootstrap", `-restore=${recorded("1.21-mesh")}`), /peerings \(1\).*-restore-partial/);
   });
 
-  it("starts on the same directory with -restore-partial, and never restores again", async () => {
+  it("`consul agent -restore-partial` restores a snapshot with unsupported records, only on the first start", async () => {
     const flags = ["-bootstrap", `-restore=${recorded("1.21-mesh")}`, "-restore-partial"];
     const first = await start(9, ...flags);
     assert.equal(await firstAnswer(first, "GET", "/v1/kv/a?raw&stale"), "200 hello");
@@ -53,7 +53,7 @@ describe("a server with -restore", () => {
     assert.equal(await firstAnswer(second, "GET", "/v1/kv/a?raw"), "200 later");
   });
 
-  it("holds back the servers without the flag, even the one that is elected first", async () => {
+  it("-restore on one of three new servers blocks reads and writes on all until the snapshot is restored", async () => {
     const cluster = ["-bootstrap-expect=3", `-retry-join=${network}.1`, "-retry-interval=1s"];
     // The server with the lowest ID bootstraps the cluster.
     const servers = await Promise.all([

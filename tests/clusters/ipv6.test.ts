@@ -24,7 +24,7 @@ describe("a server and a client on ::1", () => {
     await server?.stop();
   });
 
-  it("see one another, with their addresses in brackets", async () => {
+  it("`consul members` lists IPv6 agents with their addresses in brackets", async () => {
     for (const { ports } of [server, client]) {
       const { stdout } = await run(join(process.env["TEST_ROOT"] as string, "scripts/consul"), [
         "members",
@@ -35,12 +35,12 @@ describe("a server and a client on ::1", () => {
     }
   });
 
-  it("keep keys for one another", async () => {
+  it("a key written through an IPv6-only client agent is readable on the server", async () => {
     assert.equal((await request(client.ports.http, "PUT", "/v1/kv/a", "1", {}, "::1")).status, 200);
     assert.equal((await request(server.ports.http, "GET", "/v1/kv/a?raw", undefined, {}, "::1")).body, "1");
   });
 
-  it("answer with AAAA, over UDP and TCP, and have no A", needsDig, async () => {
+  it("DNS answers AAAA over UDP and TCP for an IPv6-only node, and has no A record", needsDig, async () => {
     const dig = async (...args: readonly string[]): Promise<string> =>
       (await run("dig", ["@::1", "-p", String(client.ports.dns), ...digTimeouts, ...args])).stdout;
     assert.equal(await dig("six.node.consul", "AAAA", "+short"), "::1\n");

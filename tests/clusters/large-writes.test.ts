@@ -63,7 +63,7 @@ describe("a cluster whose limits were raised", () => {
     assert.equal((await put(agent, `/v1/kv/${key}`, value)).trim(), "true");
   }
 
-  it("takes values of many megabytes at each of its agents, and each reads all of them", async () => {
+  it("12 MiB KV values are written and read through every agent when kv_max_value_size is raised", async () => {
     const value = randomBytes(9 * mebibyte).toString("base64");
     for (const [at, agent] of agents.entries()) await write(agent, `large/${at}`, value + at);
     for (const agent of agents)
@@ -73,7 +73,7 @@ describe("a cluster whose limits were raised", () => {
       }
   });
 
-  it("takes a transaction of many megabytes at each of its agents, as a whole", async () => {
+  it("PUT /v1/txn applies a 12 MiB transaction at one index through every agent when limits are raised", async () => {
     const part = randomBytes(2 * mebibyte).toString("base64");
     const indexes = new Set<number>();
     for (const [from, agent] of agents.entries()) {
@@ -86,7 +86,7 @@ describe("a cluster whose limits were raised", () => {
     assert.equal(indexes.size, agents.length);
   });
 
-  it("refuses more than its limits in Consul's words", async () => {
+  it("PUT /v1/kv rejects a value above a raised kv_max_value_size with 413 and Consul's message", async () => {
     for (const agent of agents) {
       const { status, body } = await request(agent.ports.http, "PUT", "/v1/kv/more", undefined, {
         // Only declare the length. The answer closes the connection, and a client that is still

@@ -35,26 +35,26 @@ describe("the only server of a datacenter with a client", () => {
   });
   after(() => Promise.all([server.stop(), client.stop()]));
 
-  it("does not leave on command, says why, and goes on", async () => {
+  it("`consul leave` is rejected on the only server while a client depends on it", async () => {
     const refused = await server.consul(["leave"]);
     assert.equal(refused.code, 1);
     assert.match(
       refused.stderr,
-      /^Error leaving: Unexpected response code: 500 \(Not leaving: this is the only server with a vote, and 1 other member depends on it\. .*-force/,
+      /^Error leaving: Unexpected response code: 500 \(Not leaving: this is the only voter, and 1 other member depends on it\. .*-force/,
     );
     assert.equal((await server.request("PUT", "/v1/kv/still", "here")).body.trim(), "true");
   });
 
-  it("stops without leaving where a signal asks for it, and is back with its data", async () => {
+  it("SIGTERM with leave_on_terminate stops a client's only server without leaving, and keeps its data", async () => {
     server.signal("SIGTERM");
     assert.deepEqual(await server.ended(), { code: 1, signal: null });
-    assert.match(server.output, /Shutting down without leaving: reason="Not leaving: this is the only server with a vote/);
+    assert.match(server.output, /Shutting down without leaving: reason="Not leaving: this is the only voter/);
     server = await startServer();
     assert.equal((await server.request("GET", "/v1/kv/still?raw")).body, "here");
     await server.said(/member joined, marking health alive: member=client|EventMemberJoin: client/);
   });
 
-  it("leaves when it is forced to", async () => {
+  it("`consul leave -force` makes the only server leave although a client depends on it", async () => {
     const left = await server.consul(["leave", "-force"]);
     assert.deepEqual([left.code, left.stdout], [0, "Graceful leave complete\n"]);
     assert.deepEqual(await server.ended(), { code: 0, signal: null });

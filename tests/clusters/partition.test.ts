@@ -30,7 +30,7 @@ const alive = 1;
 const failed = 4;
 
 if (missing === undefined) {
-  describe("three servers and two clients, each on a machine of its own", () => {
+  describe("a network partition between three servers and two clients", () => {
     const folder = temporaryFolder();
     let network: Network;
     /** In the order s0, s1, s2, c3, c4. */
@@ -89,7 +89,7 @@ if (missing === undefined) {
       network?.remove();
     });
 
-    it("are cut in two: the larger side goes on with a leader of its own, the smaller one refuses what it cannot keep", async () => {
+    it("in a network partition the majority elects a new leader, and the minority serves only stale reads", async () => {
       await writes(at(3), "before", "1");
       const leader = await leaderOf(at(0));
       few = [leader, 3];
@@ -122,7 +122,7 @@ if (missing === undefined) {
       if (needsDig.skip === false) assert.notEqual((await run("dig", dig)).stdout, "");
     });
 
-    it("each side takes the other for failed, and the catalog says so", async () => {
+    it("in a network partition each side marks the other failed, and the minority's serfHealth is critical", async () => {
       await sees(at(many[0] as number), failed, few);
       await sees(at(few[0] as number), failed, many);
       await until<Check[]>(at(4), "/v1/health/state/critical", (checks) =>
@@ -135,7 +135,7 @@ if (missing === undefined) {
       );
     });
 
-    it("are joined again: everyone is alive, one leader is followed, and what was acknowledged is everywhere", async () => {
+    it("after a network partition heals, all agents are alive, share one leader and see acknowledged writes", async () => {
       network.heal();
       for (const agent of agents) await sees(agent, alive, [0, 1, 2, 3, 4]);
       await until<Check[]>(at(3), "/v1/health/state/critical", (checks) => checks.length === 0);

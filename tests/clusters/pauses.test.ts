@@ -14,7 +14,7 @@ const between = 150;
 /** Clients with this number and above are the test itself. */
 const self = 100;
 
-describe("three servers under load, some of which are paused again and again", () => {
+describe("repeated server pauses under load", () => {
   const random = seededRandom("pauses");
   let group: Group;
 
@@ -23,7 +23,7 @@ describe("three servers under load, some of which are paused again and again", (
   });
   after(() => group.stop());
 
-  it("choose another leader, and the old one tells nothing stale when it goes on", async () => {
+  it("a paused leader is replaced, and returns no stale reads when it resumes", async () => {
     const load = new Load(group, "leader", random);
     for (let round = 0; round < rounds; round++) {
       await load.acknowledged(between);
@@ -48,7 +48,7 @@ describe("three servers under load, some of which are paused again and again", (
     await load.finish();
   });
 
-  it("go on while followers are paused in turns, and take them back", async () => {
+  it("a cluster keeps accepting writes while a follower is paused, and the follower catches up", async () => {
     const load = new Load(group, "followers", random);
     for (let round = 0; round < rounds; round++) {
       await load.acknowledged(between);
@@ -62,7 +62,7 @@ describe("three servers under load, some of which are paused again and again", (
     await load.finish();
   });
 
-  it("acknowledge nothing while two of them are paused, and go on when one is back", async () => {
+  it("a leader acknowledges no write while both followers are paused, and writes resume when one is back", async () => {
     const load = new Load(group, "two", random);
     await load.acknowledged(between);
     const leader = await group.leader();

@@ -33,14 +33,14 @@ function argumentsFor(name: string, join_: string): readonly string[] {
 const start = (name: string, ports: Ports, seed: string): Promise<RunningAgent> =>
   RunningAgent.start({ args: argumentsFor(name, seed), ports, ready: /Consul agent running!/ });
 
-describe("a server whose two companions are lost forever", () => {
+describe("peers.json recovery after the loss of two of three servers", () => {
   const servers: Server[] = [];
   const raftFile = (server: Server, name: string): string => join(folder, server.name, "raft", name);
   after(async () => {
     await Promise.all(servers.map(({ agent }) => agent.stop()));
   });
 
-  it("goes on alone by peers.json with all that was acknowledged, also after kill -9", async () => {
+  it("peers.json recovers a single surviving server with all acknowledged writes, and outlasts kill -9", async () => {
     const ports = await portsFor(3);
     const seed = `127.0.0.1:${(ports[0] as Ports).serfLan}`;
     const agents = await Promise.all(ports.map((own, at) => start(`r${at}`, own, seed)));
@@ -88,7 +88,7 @@ describe("a server whose two companions are lost forever", () => {
     assert.equal((await read(last.ports.http, "/v1/kv/after?raw")).body, "recovery");
   });
 
-  it("takes new servers, which become voters with all of its data", async () => {
+  it("a new server that joins after peers.json recovery becomes a voter and receives the data", async () => {
     const last = servers[2] as Server;
     const [own] = (await portsFor(1)) as [Ports];
     servers.push({ name: "new", ports: own, agent: await start("new", own, `127.0.0.1:${last.ports.serfLan}`) });

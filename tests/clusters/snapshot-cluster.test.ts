@@ -22,7 +22,7 @@ describe("consul snapshot with three servers", () => {
   const shows = (server: Server, key: string, value: string): Promise<unknown> =>
     answered(server.ports.http, `/v1/kv/${key}?stale&raw`, ({ status, body }) => status === 200 && body === value);
 
-  it("a follower saves what the leader has acknowledged, and restores it on every server", async () => {
+  it("`consul snapshot save` and `restore` through a follower roll back the state of every server", async () => {
     const { agent, ports } = await group.follower();
     for (let at = 0; at < 10; at++) await write(ports.http, `big/${at}`, String(at).repeat(200_000));
     await agent.insist(["snapshot", "save", file]);
@@ -37,7 +37,7 @@ describe("consul snapshot with three servers", () => {
     }
   });
 
-  it("a follower's change of a service is in the next read, and is back soon after a restore", async () => {
+  it("a service registered on a follower is in the next catalog read, and is resynced after a snapshot restore", async () => {
     const { agent, ports } = await group.follower();
     const path = "/v1/catalog/service/web";
     const register = { method: "PUT", body: '{"Name": "web"}' };
@@ -47,7 +47,7 @@ describe("consul snapshot with three servers", () => {
     await until<unknown[]>(ports.http, path, ({ length }) => length === 1);
   });
 
-  it("a server that was away meanwhile comes back to the restored state, and the group goes on", async () => {
+  it("a server that was down during a snapshot restore catches up to the restored state and later writes", async () => {
     const away = await group.follower();
     await group.kill(away);
     const asked = await group.leader();
@@ -58,7 +58,7 @@ describe("consul snapshot with three servers", () => {
     await shows(away, "big/0", "0".repeat(200_000));
   });
 
-  it("without a leader a stale snapshot can be saved, and no other", async () => {
+  it("`consul snapshot save` without a leader succeeds only with -stale", async () => {
     const [first, second, third] = group.servers as [Server, Server, Server];
     for (const server of [second, third]) await group.kill(server);
     const stale = await first.agent.consul(["snapshot", "save", "-stale", join(group.root, "stale.snap")]);

@@ -90,8 +90,8 @@ async function lastName(agent: Parameters<typeof statusAt>[0], earlier = ""): Pr
 const afterPruning = async (agent: Parameters<typeof statusAt>[0]) =>
   lastName(agent, await lastName(agent, await lastName(agent)));
 
-describe("a schedule of snapshots", () => {
-  it("saves once in an interval on separate disks, through a failover, a restore and a restart of all", async () => {
+describe("snapshot_schedule with leader changes and failing targets", () => {
+  it("snapshot_schedule saves once per interval on separate disks, across failover, restore and restart", async () => {
     const targets = new Targets("separate");
     await using cluster = await createCluster({ clients: 1, plugins: [targets.plugin], config: { snapshot_schedule: century } });
     const [client] = cluster.clients;
@@ -112,7 +112,7 @@ describe("a schedule of snapshots", () => {
     assert.equal(targets.writes.length, 1);
   });
 
-  it("takes over the file of a leader that was deposed while it saved", async () => {
+  it("snapshot_schedule on a new leader adopts the file of a leader that was deposed while saving", async () => {
     const targets = new Targets("shared");
     const [written, released] = [deferred(), deferred()];
     const earlier = "consul-dc1-19600101T000000Z-00000000.snap";
@@ -133,13 +133,13 @@ describe("a schedule of snapshots", () => {
     assert.deepEqual([targets.writes, targets.removals, [...targets.disk().keys()]], [[old.name], [], [earlier, name]]);
   });
 
-  it("keeps the last good snapshot while the target damages files or is full, and recovers", async () => {
+  it("snapshot_schedule keeps the last good snapshot while the target corrupts files or is full", async () => {
     const targets = new Targets("shared");
     const snapshot_schedule = { ...century, interval: "1s" };
     await using agent = await createAgent({ plugins: [targets.plugin], config: { snapshot_schedule } });
     await statusAt(agent, isGood);
     targets.onWrite = (content) => content.subarray(0, -20);
-    const { LastSuccess } = await statusAt(agent, ({ LastError }) => LastError.includes("the target has damaged"));
+    const { LastSuccess } = await statusAt(agent, ({ LastError }) => LastError.includes("failed to verify the stored"));
     targets.onWrite = () => assert.fail("no space left");
     await statusAt(agent, ({ LastError }) => LastError.includes("no space left"));
     assert.deepEqual([...targets.disk().keys()], [LastSuccess?.Name]);
@@ -147,7 +147,7 @@ describe("a schedule of snapshots", () => {
     assert.notEqual((await statusAt(agent, isGood)).LastSuccess?.Name, LastSuccess?.Name);
   });
 
-  it("prunes only its own files, so a cluster that starts empty costs no backup of the lost one", async () => {
+  it("snapshot_schedule in a new, empty cluster does not prune the backups of a lost cluster", async () => {
     const targets = new Targets("shared");
     const options = { plugins: [targets.plugin], config: { snapshot_schedule: { ...century, interval: "1s" } } };
     {
@@ -161,7 +161,7 @@ describe("a schedule of snapshots", () => {
     for (const [name, content] of backups) assert.equal(targets.disk().get(name), content, name);
   });
 
-  it("leaves the files of another cluster of the same name alone, also after restoring its snapshot", async () => {
+  it("snapshot_schedule never prunes another cluster's files, even after restoring that cluster's snapshot", async () => {
     const targets = new Targets("shared");
     const start = (retain: number) =>
       createAgent({ plugins: [targets.plugin], config: { snapshot_schedule: { ...century, interval: "1s", retain } } });
@@ -178,7 +178,7 @@ describe("a schedule of snapshots", () => {
     assert.deepEqual([...new Set(removed)], [own]);
   });
 
-  it("takes a new ID in a copy of a data directory, and leaves the files of the original alone", async () => {
+  it("snapshot_schedule picks a new cluster ID in a copied data directory, and keeps the original's files", async () => {
     const targets = new Targets("shared");
     const [original, copy] = [join(temporaryFolder(), "data"), join(temporaryFolder(), "data")];
     const start = (dataDir: string, retain: number, bind_addr: string) =>
@@ -196,7 +196,7 @@ describe("a schedule of snapshots", () => {
     for (const name of backups) assert.ok(targets.disk().has(name), name);
   });
 
-  it("takes a new ID if other servers replace its file between the write and the verification", async () => {
+  it("snapshot_schedule picks a new cluster ID if its file is replaced between write and verification", async () => {
     const targets = new Targets("shared");
     const start = () => createAgent({ plugins: [targets.plugin], config: { snapshot_schedule: { ...century, interval: "1s" } } });
     let foreign: Bytes;
@@ -212,7 +212,7 @@ describe("a schedule of snapshots", () => {
     assert.notEqual(idOf(await afterPruning(agent)), id);
   });
 
-  it("prunes past a file that the target retains, without a failure, and removes its own unfinished files", async () => {
+  it("snapshot_schedule pruning skips a file under legal hold, and removes its own temporary files", async () => {
     const targets = new Targets("shared");
     await using agent = await createAgent({
       plugins: [targets.plugin],
@@ -232,10 +232,10 @@ describe("a schedule of snapshots", () => {
       [true, false, false, true],
     );
     error = new AgentError("storage-failed", { message: "access denied" });
-    await statusAt(agent, ({ LastError }) => LastError.endsWith("is good, but pruning failed: access denied"));
+    await statusAt(agent, ({ LastError }) => LastError.endsWith("was saved, but pruning failed: access denied"));
   });
 
-  it("replaces an old snapshot that has the name of a later interval", async () => {
+  it("snapshot_schedule overwrites an old snapshot that has the file name of a later interval", async () => {
     const targets = new Targets("shared");
     await using agent = await createAgent({
       plugins: [targets.plugin],
@@ -250,7 +250,7 @@ describe("a schedule of snapshots", () => {
     assert.notEqual(targets.disk().get(later), stale);
   });
 
-  it("needs no token of the servers under ACLs, and tells its state only to operators", async () => {
+  it("snapshot_schedule needs no agent token under ACLs, and its status route denies anonymous requests", async () => {
     const targets = new Targets("separate");
     const token = "5f8f3c0e-7d1b-4c5e-9a42-0b6f1e2d3c4a";
     const acl = { enabled: true, default_policy: "deny", tokens: { initial_management: token } };
@@ -271,7 +271,7 @@ describe("a schedule of snapshots", () => {
     assert.equal(targets.writes.length, 1);
   });
 
-  it("is off without the block, and stops the start if no plugin serves its path", async () => {
+  it("snapshot_schedule is off by default, and fails the startup if no plugin handles its path's scheme", async () => {
     await using agent = await createAgent();
     assert.deepEqual(await statusAt(agent, () => true), { Enabled: false, IntervalSeconds: 0, LastSuccess: null, LastError: "" });
     await assert.rejects(createAgent({ config: { snapshot_schedule: century } }), /no target for memory:\/\//);

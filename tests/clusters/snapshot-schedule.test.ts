@@ -60,7 +60,7 @@ async function restoredValue(agent: RunningAgent): Promise<string> {
 }
 
 describe("scheduled snapshots in a folder", () => {
-  it("bring a cluster back whose servers were all erased, and leave the files of others alone", async () => {
+  it("scheduled snapshots in a folder restore an erased cluster, and pruning keeps unrelated files", async () => {
     const [data, backups] = [temporaryFolder(), temporaryFolder()];
     const old = "20000101T000000Z-00000000.snap";
     const foreign = ["manual.snap", `consul-dc2-${old}`, `consul-dc1-east-${old}`, `consul-dc1-${old}.keep`];
@@ -106,7 +106,7 @@ describe("scheduled snapshots in a folder", () => {
     await Promise.all(again.map((server) => server.stop()));
   });
 
-  it("keep the cluster's ID through a rolling restart at new addresses within one interval", async () => {
+  it("scheduled snapshots keep the cluster ID through a rolling restart at new addresses in one interval", async () => {
     const [data, backups] = [temporaryFolder(), temporaryFolder()];
     const settings = [
       `-hcl=snapshot_schedule { interval = "876000h" path = "${backups}" }`,
@@ -141,7 +141,7 @@ describe("scheduled snapshots in a folder", () => {
     await Promise.all(servers.map((server) => server.stop()));
   });
 
-  it("keep the last good one on a full disk, which is logged and counted", async () => {
+  it("a scheduled snapshot that fails on a full disk is logged and counted, and the last good one is kept", async () => {
     const disk = await FullDisk.make();
     const schedule = `-hcl=snapshot_schedule { interval = "1s" retain = 1 path = "${disk.folder}" }`;
     const agent = await start({
@@ -166,7 +166,7 @@ describe("scheduled snapshots in a folder", () => {
     assert.deepEqual(files(), [LastSuccess?.Name]);
   });
 
-  it("survive a power failure: new folders and the file's name are synced", async (test) => {
+  it("folderTarget() fsyncs the parent directories of new folders and of a written snapshot", async (test) => {
     const top = temporaryFolder();
     const { host, crypto } = createRuntime({});
     const { open } = promises;
@@ -182,7 +182,7 @@ describe("scheduled snapshots in a folder", () => {
     assert.equal(synced.at(-1), join(top, "a/b"));
   });
 
-  it("need a restart after a change, which a reload says", async () => {
+  it("`consul reload` logs that a change of snapshot_schedule needs a restart", async () => {
     const file = join(temporaryFolder(), "agent.hcl");
     writeFileSync(file, `snapshot_schedule { path = "${temporaryFolder()}" }`);
     const agent = await start({ args: ["-dev", `-config-file=${file}`] });
@@ -192,7 +192,7 @@ describe("scheduled snapshots in a folder", () => {
     await agent.stop();
   });
 
-  it("are checked by consul validate", async () => {
+  it("`consul validate` accepts a snapshot_schedule for S3, and rejects one without a path", async () => {
     const file = join(temporaryFolder(), "agent.hcl");
     const validate = (block: string) => {
       writeFileSync(file, `data_dir = "data"\nbind_addr = "127.0.0.1"\nsnapshot_schedule { ${block} }`);
@@ -227,7 +227,7 @@ describe("scheduled snapshots in S3", { skip: "missing" in minio && minio.missin
     return { folder, address, server };
   }
 
-  it("are encrypted and locked in a bucket with Object Lock, and pruning leaves the locked versions", async (test) => {
+  it("scheduled snapshots in an S3 bucket with Object Lock are encrypted, and pruning keeps locked versions", async (test) => {
     const { address } = await startMinio(test);
     const bucket = `http://${address}/vault`;
     await insist(
@@ -270,7 +270,7 @@ describe("scheduled snapshots in S3", { skip: "missing" in minio && minio.missin
     await refused.stop();
   });
 
-  it("are pruned and can be restored; a missing bucket or server is reported without a secret", async (test) => {
+  it("scheduled snapshots in S3 are pruned and restorable, and S3 errors are reported without the secret key", async (test) => {
     const { folder, address, server } = await startMinio(test);
     const block = (credentials: string) =>
       `-hcl=snapshot_schedule { interval = "1s" retain = 2 path = "s3://backups/a=b/consul" s3 { endpoint = "http://${address}" ${credentials} } }`;

@@ -3,7 +3,7 @@ import { assert, it } from "../support/harness.ts";
 import { needsDig, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { insist } from "../support/wait-limit.ts";
 
-it("dig shows a stale answer while the server is paused, and after it was killed", needsDig, async () => {
+it("a client agent serves stale DNS answers while its server is paused or killed", needsDig, async () => {
   const server = await RunningAgent.start();
   const args = ["-node=client", "-bind=127.0.0.1", `-data-dir=${temporaryFolder()}`, `-join=127.0.0.1:${server.ports.serfLan}`];
   const client = await RunningAgent.start({ args, ready: /adding server/ });

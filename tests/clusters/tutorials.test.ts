@@ -53,7 +53,7 @@ describe("a server with -bootstrap-expect=1 and a client", () => {
     await server?.stop();
   });
 
-  it("know only themselves until one joins the other", async () => {
+  it("a client agent knows no servers until `consul join` on the server adds it", async () => {
     assert.match(
       (await client.consul(["members"])).stdout,
       /^Node .*\nagent-two {2}\S+:8301 {2}alive {3}client {2}1\.21\.4 {2}2 {9}dc1 {2}<default>\n$/,
@@ -65,7 +65,7 @@ describe("a server with -bootstrap-expect=1 and a client", () => {
     await client.said(/adding server: server="agent-one/);
   });
 
-  it("both show both members", async () => {
+  it("`consul members` lists both the server and the joined client, on either agent", async () => {
     const rows = [
       `agent-one  ${serverAddress}:8301  alive   server  1.21.4  2         dc1  <all>`,
       `agent-two  ${clientAddress}:8301  alive   client  1.21.4  2         dc1  <default>`,
@@ -76,15 +76,19 @@ describe("a server with -bootstrap-expect=1 and a client", () => {
     }
   });
 
-  it("the client's service is in the catalog, and found over the server's DNS and its own", needsDig, async () => {
-    await until<Check[]>(server, "/v1/health/node/agent-two", (checks) => statusOf(checks, "service:web") === "passing");
-    for (const agent of [server, client]) {
-      assert.equal(await agent.dig("agent-two.node.consul", "+short"), `${clientAddress}\n`);
-      assert.equal(await agent.dig("rails.web.service.consul", "SRV", "+short"), "1 1 80 agent-two.node.dc1.consul.\n");
-    }
-  });
+  it(
+    "a client agent's service is synced to the catalog, and resolves by DNS on the server and the client",
+    needsDig,
+    async () => {
+      await until<Check[]>(server, "/v1/health/node/agent-two", (checks) => statusOf(checks, "service:web") === "passing");
+      for (const agent of [server, client]) {
+        assert.equal(await agent.dig("agent-two.node.consul", "+short"), `${clientAddress}\n`);
+        assert.equal(await agent.dig("rails.web.service.consul", "SRV", "+short"), "1 1 80 agent-two.node.dc1.consul.\n");
+      }
+    },
+  );
 
-  it("what one writes the other reads: keys, sessions, locks, transactions", async () => {
+  it("keys, locks and transactions written through a client agent are visible on the server", async () => {
     assert.equal((await client.consul(["kv", "put", "a/b", "1"])).stdout, "Success! Data written to: a/b\n");
     assert.equal((await server.consul(["kv", "get", "a/b"])).stdout, "1\n");
     const { ID } = JSON.parse((await client.request("PUT", "/v1/session/create", '{"TTL": "60s"}')).body) as { ID: string };
@@ -99,14 +103,14 @@ describe("a server with -bootstrap-expect=1 and a client", () => {
     assert.equal((await client.request("PUT", `/v1/session/destroy/${ID}`)).status, 200);
   });
 
-  it("a blocking query at the client returns when the server's catalog changes", async () => {
+  it("a blocking KV query on a client agent returns when the key is written on the server", async () => {
     const { headers } = await client.request("GET", "/v1/kv/wait-for-me");
     const waiting = client.request("GET", `/v1/kv/wait-for-me?index=${headers["x-consul-index"]}&wait=60s`);
     assert.equal((await server.consul(["kv", "put", "wait-for-me", "now"])).code, 0);
     assert.match((await waiting).body, /"Key":"wait-for-me"/);
   });
 
-  it("the client says who leads, who the servers are, and what the datacenters are", async () => {
+  it("a client agent reports the leader, the Raft peers and the datacenters", async () => {
     await until<string>(client, "/v1/status/leader", (leader) => leader === `${serverAddress}:8300`);
     assert.deepEqual(await client.json("/v1/status/peers"), [`${serverAddress}:8300`]);
     assert.deepEqual(await client.json("/v1/catalog/datacenters"), ["dc1"]);
@@ -114,7 +118,7 @@ describe("a server with -bootstrap-expect=1 and a client", () => {
     assert.match((await client.consul(["info"])).stdout, /\nconsul:\n\tacl = disabled\n\tknown_servers = 1\n\tserver = false\n/);
   });
 
-  it("a snapshot saved at the client is restored at the client", async () => {
+  it("`consul snapshot save` and `restore` work through a client agent", async () => {
     const file = join(folder, "backup.snap");
     assert.match((await client.consul(["snapshot", "save", file])).stdout, /^Saved and verified snapshot to index \d+\n$/);
     assert.equal((await client.consul(["kv", "delete", "a/b"])).code, 0);
@@ -122,7 +126,7 @@ describe("a server with -bootstrap-expect=1 and a client", () => {
     assert.equal((await server.consul(["kv", "get", "a/b"])).stdout, "1\n");
   });
 
-  it("a client that is killed is critical on the server, and its services with it; coming back it is passing again", async () => {
+  it("a killed client agent turns critical and its service stops passing, until it restarts", async () => {
     client.signal("SIGKILL");
     await client.ended();
     await until<Check[]>(server, "/v1/health/node/agent-two", (checks) => statusOf(checks, "serfHealth") === "critical");
@@ -134,7 +138,7 @@ describe("a server with -bootstrap-expect=1 and a client", () => {
     await until<unknown[]>(client, "/v1/health/service/web?passing", (instances) => instances.length === 1);
   });
 
-  it("a client that is interrupted leaves: it is gone from the catalog, and left among the members", async () => {
+  it("SIGINT makes a client agent leave, which removes its node and services from the catalog", async () => {
     client.signal("SIGINT");
     assert.equal((await client.ended()).code, 0);
     await until<unknown[]>(server, "/v1/catalog/nodes", (nodes) => nodes.length === 1);
@@ -143,7 +147,7 @@ describe("a server with -bootstrap-expect=1 and a client", () => {
   });
 });
 
-describe("three servers by hand: one with -bootstrap, two that join it", () => {
+describe("manual bootstrap of three servers", () => {
   const servers: RunningAgent[] = [];
   const start = (at: number, ...args: readonly string[]): Promise<RunningAgent> =>
     RunningAgent.start({
@@ -157,7 +161,7 @@ describe("three servers by hand: one with -bootstrap, two that join it", () => {
     await Promise.all(servers.map((server) => server.stop()));
   });
 
-  it("the first leads alone; the others have no leader until they join", async () => {
+  it("a server with -bootstrap leads alone, while servers that have not joined it have no leader", async () => {
     servers.push(await start(1, "-bootstrap"));
     await at(0).said(/cluster leadership acquired/);
     servers.push(await start(2), await start(3));
@@ -167,7 +171,7 @@ describe("three servers by hand: one with -bootstrap, two that join it", () => {
     assert.deepEqual([refused.status, refused.body], [500, "No cluster leader"]);
   });
 
-  it("consul join brings them in, and they become voters", async () => {
+  it("`consul join` adds two servers to a -bootstrap server, and they become voters", async () => {
     const joined = await at(0).consul(["join", at(1).address, at(2).address]);
     assert.equal(joined.stdout, "Successfully joined cluster by contacting 2 nodes.\n");
     interface Configuration {
@@ -182,7 +186,7 @@ describe("three servers by hand: one with -bootstrap, two that join it", () => {
     assert.equal((await at(1).insist(["kv", "get", "joined"])).stdout, "yes\n");
   });
 
-  it("the first is started again without -bootstrap, and the group goes on without and with it", async () => {
+  it("a cluster keeps working while its bootstrap server is stopped and restarted without -bootstrap", async () => {
     at(0).signal("SIGTERM");
     await at(0).ended();
     await until<string>(at(1), "/v1/status/leader", (leader) => leader !== "" && leader !== `${at(0).address}:8300`);

@@ -118,7 +118,7 @@ describe("a server of the old release", { skip }, () => {
     await client.stop();
   }
 
-  it("leaves a data directory with which this release continues, and each serves the other's client", async () => {
+  it("this release starts on an old release's data directory, and each release serves the other's client", async () => {
     const args = ["-server", "-bootstrap", "-bind=127.0.0.1", "-node=server", `-data-dir=${temporaryFolder()}`, `-hcl=${hcl}`];
     const snapshotSoon = '-hcl=raft_snapshot_threshold = 1 raft_snapshot_interval = "100ms"';
     let server = await RunningAgent.start({ command: oldConsul, args: [...args, snapshotSoon] });
@@ -183,14 +183,14 @@ describe("servers and clients of both releases", { skip }, () => {
   });
   after(() => Promise.all([group?.stop(), ...clients.map((client) => client.stop())]));
 
-  it("bootstrap one cluster, in which an old leader takes the writes of all", async () => {
+  it("servers of the old and new release bootstrap one cluster, and an old leader accepts all agents' writes", async () => {
     const { Servers } = await call(server(0).agent, "GET /v1/operator/raft/configuration");
     assert.equal(Servers.filter(({ Voter }: { Voter: boolean }) => Voter).length, 3);
     await makeLeader(server(0));
     await writeAndCheckEverywhere();
   });
 
-  it("fail over from the old leader to a new one, which takes the writes of all", async () => {
+  it("a mixed-release cluster fails over from an old-release leader to a new-release one", async () => {
     await makeLeader(server(0));
     await group.kill(server(0));
     const leader = await group.leader();
@@ -201,7 +201,7 @@ describe("servers and clients of both releases", { skip }, () => {
   });
 
   // No server can go back to the old release, which refuses a directory of a later data format.
-  it("hand over from a new leader to an old one, after the new one has failed", async () => {
+  it("a mixed-release cluster works under an old-release leader after the new-release leader is killed", async () => {
     await makeLeader(server(2));
     await group.kill(server(2));
     await group.leader();

@@ -48,7 +48,7 @@ describe("a real Consul with ACLs", "missing" in peer ? { skip: peer.missing } :
   });
   after(() => Promise.all([closeBrowser(), command.stop(), agent.stop()]));
 
-  it("asks for a token, returns to the page, and tells what the token may do", () =>
+  it("`consul console` signs in to Consul with a token, returns to the page and shows its permissions", () =>
     visit(`${command.url}fra1/kv/config/a`, {}, async (page) => {
       const addresses: string[] = [];
       page.on("request", (request) => addresses.push(request.url()));
@@ -89,7 +89,7 @@ describe("a real Consul with ACLs", "missing" in peer ? { skip: peer.missing } :
       assert.ok(!(await page.evaluate(() => JSON.stringify(sessionStorage))).includes(nightShift));
     }));
 
-  it("never shows an empty list to a user without permission", () =>
+  it("`consul console` shows the missing ACL rule instead of an empty list to an anonymous user", () =>
     visit(command.url.href, { language: "zh", theme: "dark", screen: "phone" }, async (page) => {
       await sees(page, "此数据中心需要令牌。");
       await accessible(page);
@@ -101,13 +101,13 @@ describe("a real Consul with ACLs", "missing" in peer ? { skip: peer.missing } :
       await accessible(page);
     }));
 
-  it("does not offer to keep a token, because the next command may lead to another cluster", () =>
+  it("`consul console` does not offer to stay signed in", () =>
     visit(command.url.href, {}, async (page) => {
       await sees(page, "This datacenter asks for a token.");
       assert.equal(await page.getByRole("switch").count(), 0);
     }));
 
-  it("shows Consul's metrics and log, and a command to join it", () =>
+  it("`consul console` shows a real Consul agent's metrics, log and join command", () =>
     visit(`${command.url}fra1/agent`, {}, async (page) => {
       await signIn(page, "root");
       await sees(page, "This agent reports no limit.");
@@ -121,7 +121,7 @@ describe("a real Consul with ACLs", "missing" in peer ? { skip: peer.missing } :
       await sees(page, `-retry-join=127.0.0.1:${agent.ports.serfLan}`);
     }));
 
-  it("acts with the token of the command", async () => {
+  it("`consul console -token` releases a lock and edits a token without a sign-in", async () => {
     const { ID } = JSON.parse(await ask("PUT", "session/create"));
     await ask("PUT", `kv/leader?acquire=${ID}`, "me");
     const lending = await startConsole(agent.ports.http, "-token=root");

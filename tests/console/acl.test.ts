@@ -11,7 +11,7 @@ import { choose } from "./support/keys.ts";
 const field = (page: Page, name: string) => page.getByRole("textbox", { name, exact: true }).first();
 const tab = (page: Page, name: string) => page.getByRole("tab", { name, exact: true }).click();
 
-describe("the page Access", needsChromium, () => {
+describe("the Access page", needsChromium, () => {
   let agent: RunningAgent;
   const url = (path: string) => `http://127.0.0.1:${agent.ports.http}${path}`;
   const fetchHere: Fetch = (path, init) => fetch(url(path), init);
@@ -30,7 +30,7 @@ describe("the page Access", needsChromium, () => {
   });
   after(() => Promise.all([closeBrowser(), agent.stop()]));
 
-  it("makes a policy and a token, explains the token, and revokes it", () =>
+  it("the Access page creates a policy and a token, explains a denial and deletes the token", () =>
     visitWith(managementSecret, "access/policies", {}, async (page) => {
       await button(page, "New policy").click();
       await field(page, "Name").fill("shop");
@@ -72,7 +72,7 @@ describe("the page Access", needsChromium, () => {
       assert.equal((await put("kv/shop/a", 1, secret)).body, "ACL not found");
     }));
 
-  it("does not save over the rules that somebody else has just changed", async () => {
+  it("the Access page does not overwrite a concurrent change to a policy's rules", async () => {
     const { ID } = JSON.parse((await put("acl/policy", { Name: "ops", Rules: 'operator = "write"' })).body);
     await visitWith(managementSecret, `access/policies/${ID}`, {}, async (page) => {
       await field(page, "Rules").fill('operator = "write" keyring = "read"');
@@ -82,7 +82,7 @@ describe("the page Access", needsChromium, () => {
     });
   });
 
-  it("names the accessor and the missing rule in a denial", async () => {
+  it("the web UI shows the token's accessor and the missing ACL rule when a request is denied", async () => {
     await put("kv/bank/gold", 1);
     await visitWith(await tokenWith(fetchHere, 'key_prefix "" { policy = "read" }'), "kv/bank/gold", {}, async (page) => {
       await choose(page, "Delete…");
@@ -97,7 +97,7 @@ describe("the page Access", needsChromium, () => {
     });
   });
 
-  it("offers a reader neither secrets nor changes, also on a phone", async () =>
+  it("the Access page offers no secrets or write actions to an acl:read token on a phone", async () =>
     visitWith(
       await tokenWith(fetchHere, 'acl = "read"'),
       "access",

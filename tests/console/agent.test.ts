@@ -35,7 +35,7 @@ describe("a server with TLS and ACLs", needsChromium, () => {
   });
   after(() => Promise.all([closeBrowser(), agent.stop()]));
 
-  it("charts requests, commit time and memory, and tells what expires", () =>
+  it("the Agent page shows the request rate, commit time, memory use and certificate expiry", () =>
     visitWith(managementSecret, "agent", {}, async (page) => {
       await heading(page, "Agent first");
       await sees(card(page, "Requests").locator("dd").first(), /^(?!0\/s)[\d.]+\/s$/);
@@ -53,7 +53,7 @@ describe("a server with TLS and ACLs", needsChromium, () => {
       await accessible(page);
     }));
 
-  it("follows the log as text, searches it, and marks what a pause has missed", () =>
+  it("the Agent page streams the log as plain text, searches it and marks the gap after a pause", () =>
     visitWith(managementSecret, "agent", { theme: "dark" }, async (page) => {
       const log = page.getByRole("log");
       const register = (Name: string) => put("agent/service/register", JSON.stringify({ Name }));
@@ -74,7 +74,7 @@ describe("a server with TLS and ACLs", needsChromium, () => {
       await accessible(page);
     }));
 
-  it("names the rule that a token needs for the page Agent", async () => {
+  it("the Agent page shows the missing ACL rule to a token without agent:read", async () => {
     const fetchHere = (path: string, init: RequestInit) => fetch(new URL(path, url("")), init);
     await visitWith(await tokenWith(fetchHere, 'node_prefix "" { policy = "read" }'), "agent", {}, (page) =>
       sees(page, /agent(_prefix)? ".*" \{ policy = "read" \}/),
@@ -82,7 +82,7 @@ describe("a server with TLS and ACLs", needsChromium, () => {
   });
 
   for (const screen of ["desktop", "narrowest"] as const)
-    it(`shows the whole name of the datacenter, and the page Agent in Chinese: ${screen}`, () =>
+    it(`the Agent page renders in Chinese with a long datacenter name in full on the ${screen} screen`, () =>
       visitWith(managementSecret, "agent", { screen, language: "zh" }, async (page) => {
         await sees(page, "正在跟踪日志");
         const name = page.locator(".dc span");
@@ -91,7 +91,7 @@ describe("a server with TLS and ACLs", needsChromium, () => {
         await accessible(page);
       }));
 
-  it("shows a command that adds a node, and revokes a code", () =>
+  it("the web UI's Add a node dialog creates a working join code and revokes it", () =>
     visitWith(managementSecret, "nodes", { screen: "phone" }, async (page) => {
       const dialog = page.getByRole("dialog");
       await button(page, "Add a node").click();
@@ -110,7 +110,7 @@ describe("a server with TLS and ACLs", needsChromium, () => {
       await assert.rejects(RunningAgent.start({ args: args("third") }), /ended with code 1/);
     }));
 
-  it("gives a hint that makes a token with which one can sign in", () =>
+  it("the web UI's sign-in page suggests a command that creates a working token", () =>
     visit(url("nodes"), {}, async (page) => {
       await page.locator(".gate .copy").click();
       const [, ...args] = (await clipboard(page)).split(" ");
@@ -119,7 +119,7 @@ describe("a server with TLS and ACLs", needsChromium, () => {
       await sees(page.getByRole("table"), "first");
     }));
 
-  it("closes a join code when Back restores a page that has missed the sign-out", () =>
+  it("the web UI hides a join code when the back/forward cache restores a page after sign-out", () =>
     visit(url("nodes"), {}, async (page) => {
       await page.getByRole("switch", { name: "Stay signed in" }).click();
       await signIn(page, managementSecret);
@@ -134,7 +134,7 @@ describe("a server with TLS and ACLs", needsChromium, () => {
       assert.ok(!(await page.content()).includes("-join-code="));
     }));
 
-  it("stays signed in only on request, until any tab signs out", () =>
+  it("the web UI stays signed in across tabs only on request, until one of them signs out", () =>
     visitWith(managementSecret, "settings", {}, async (first) => {
       const openTab = async () => {
         const tab = await first.context().newPage();

@@ -41,7 +41,7 @@ function report(site: Site, Status: string, Output = "", Node = "db-01", Service
   return site.put("/v1/catalog/register", { Node, Address: "10.0.4.21", Service: { Service }, Check });
 }
 
-describe("the pages Cluster and Events", needsChromium, () => {
+describe("the Cluster and Events pages", needsChromium, () => {
   let site: Site;
   before(async () => {
     site = await Site.start({ hcl });
@@ -59,13 +59,13 @@ describe("the pages Cluster and Events", needsChromium, () => {
   });
   after(() => site?.stop());
 
-  it("show the release that each server runs", () =>
+  it("the Cluster page shows the version of each server", () =>
     visit(site.url("cluster"), {}, async (page) => {
       const rows = page.locator(".servers tr").filter({ hasText: `Proconsul ${proconsulVersion}` });
       await rows.nth(2).waitFor();
     }));
 
-  it("tell changes as they come, and hold them back during a pause and under the pointer", () =>
+  it("the Events page updates live, except while paused or hovered", () =>
     visit(site.url("events?about=ledger"), {}, async (page) => {
       await sees(page, "ledger on db-01 was registered");
       await report(site, "critical", "HTTP GET http://db/health: 503 Service Unavailable Output: down");
@@ -89,7 +89,7 @@ describe("the pages Cluster and Events", needsChromium, () => {
       await sees(page, "has a warning slow disk");
     }));
 
-  it("filter by time, kind and name, with the pointer or by keyboard alone", () =>
+  it("the Events page filters by time, kind and name, with the mouse or the keyboard", () =>
     visit(site.url("events"), {}, async (page) => {
       const minutes = () => {
         const [from, to] = ["from", "to"].map((end) => Date.parse(new URL(page.url()).searchParams.get(end) ?? ""));
@@ -113,7 +113,7 @@ describe("the pages Cluster and Events", needsChromium, () => {
       await page.waitForURL(site.url("services/ledger"));
     }));
 
-  it("put the consequences of a lost node under it, and show hostile names as text", () =>
+  it("the Events page groups consequences under a node failure and escapes malicious names", () =>
     visit(site.url("events"), {}, async (page) => {
       const loss = line(page, "worker-04 failed");
       for (const text of ["search-indexer has no healthy instance left", "the lock cron/reindex was released"])
@@ -124,7 +124,7 @@ describe("the pages Cluster and Events", needsChromium, () => {
       await accessible(page);
     }));
 
-  it("speak Chinese, in the dark, on the narrowest phone", () =>
+  it("the Cluster and Events pages are accessible in Chinese and dark mode on the narrowest screen", () =>
     visit(site.url("events"), { language: "zh", theme: "dark", screen: "narrowest" }, async (page) => {
       await sees(page, "因此 search-indexer 已无可用实例");
       await accessible(page);
@@ -133,7 +133,7 @@ describe("the pages Cluster and Events", needsChromium, () => {
       await accessible(page);
     }));
 
-  it("map the nodes, save a snapshot, remove a member and transfer leadership", () =>
+  it("the Cluster page maps node latency, saves a snapshot, removes a member and transfers leadership", () =>
     visit(site.url("cluster"), {}, async (page) => {
       await sees(page, "The cluster is healthy and can lose one server");
       await comparesKeys(page);
@@ -157,7 +157,7 @@ describe("the pages Cluster and Events", needsChromium, () => {
       await sees(line(page, "worker-04 was removed without having recovered"), "therefore search-indexer was removed");
     }));
 
-  it("keep 10,000 changes in at most 60 rows, and an old failure among them", async () => {
+  it("the Events page renders at most 60 rows of 10,000 changes and keeps an older failure", async () => {
     await visit(site.url("events"), {}, async (page) => {
       await sees(page, "ledger on db-01");
       await site.putKeys(Object.fromEntries(Array.from({ length: 10_000 }, (_, at) => [`flood/${at}.`, ""])));
@@ -176,7 +176,7 @@ describe("the pages Cluster and Events", needsChromium, () => {
     });
   });
 
-  it("follow the loss of the leader, and then say how to recover from that of the majority", async () => {
+  it("the Cluster page follows a leader failure and shows a peers.json for recovery after quorum loss", async () => {
     const last = await site.group.follower();
     await visit(site.url("cluster", last.agent), {}, async (page) => {
       await sees(page, "can lose one server");
@@ -191,10 +191,10 @@ describe("the pages Cluster and Events", needsChromium, () => {
 
 const peer = findPeer("consul");
 
-describe("the pages Cluster and Events before real Consul servers", {
+describe("the Cluster and Events pages with real Consul servers", {
   skip: needsChromium.skip || ("missing" in peer && peer.missing),
 }, () => {
-  it("show the servers, and the changes that they have seen themselves", async () => {
+  it("the Cluster and Events pages show real Consul servers and the changes since the page was opened", async () => {
     const site = await Site.start({ hcl, commands: Array(3).fill("path" in peer && peer.path) });
     const served = await startConsole(site.agent.ports.http);
     try {

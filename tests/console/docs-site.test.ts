@@ -36,7 +36,7 @@ async function openSearch(page: Page): Promise<void> {
   await page.getByRole("button", { name: "Search" }).click();
 }
 
-describe("the site of the documentation", needsChromium, () => {
+describe("the documentation site", needsChromium, () => {
   before(async () => {
     const built = await run(join(root, "scripts/site"), []);
     assert.equal(built.code, 0, built.stderr);
@@ -45,7 +45,7 @@ describe("the site of the documentation", needsChromium, () => {
   after(() => Promise.all([closeBrowser(), server.close()]));
 
   for (const screen of ["desktop", "phone"] as const)
-    it(`leads from a search for a configuration key to its description, on a ${screen}`, () =>
+    it(`the docs site's search leads from a configuration key to its description on a ${screen}`, () =>
       visit(url(""), { screen }, async (page) => {
         await openSearch(page);
         await search(page, "only_passing", "configuration.html#dns_configonly_passing");
@@ -55,7 +55,7 @@ describe("the site of the documentation", needsChromium, () => {
         assert.equal(await page.evaluate(() => document.documentElement.scrollWidth - innerWidth), 0);
       }));
 
-  it("finds commands, metrics and Chinese text", () =>
+  it("the docs site's search finds commands, metrics and Chinese text", () =>
     visit(url(""), {}, async (page) => {
       await openSearch(page);
       await search(page, "consul kv put", "commands.html#consul-kv-put");
@@ -64,14 +64,14 @@ describe("the site of the documentation", needsChromium, () => {
       await search(page, "健康检查", ".zh-CN.html");
     }));
 
-  it("leads from its navigation to the playground, whose cluster elects a leader", () =>
+  it("the docs site links to the playground, whose cluster elects a leader", () =>
     visit(url("docs/tutorial.html"), {}, async (page) => {
       await page.waitForFunction(() => "__vue_app__" in (document.querySelector("#app") ?? {}));
       await page.getByRole("navigation", { name: "Main Navigation" }).getByRole("link", { name: "Playground" }).click();
       await sees(page.getByRole("group", { name: "Agents" }), "Leader");
     }));
 
-  it("shows the files outside of docs/ to which a page links", () =>
+  it("the docs site includes linked files from outside docs/", () =>
     visit(url("docs/"), {}, async (page) => {
       await page.getByRole("main").getByRole("link", { name: "Architecture", exact: true }).click();
       await sees(page, "The read path, with every cache");

@@ -23,16 +23,16 @@ describe("a link into the web UI", needsChromium, () => {
   });
   after(() => Promise.all([closeBrowser(), near.stop(), far.stop()]));
 
-  it("repairs in another datacenter, and tells why a new check fails", () =>
+  it("the web UI runs a check in another datacenter and shows why it fails", () =>
     visit(url("dc2/services/web"), {}, async (page) => {
       await page.getByRole("main").getByText("History", { exact: true }).waitFor();
       await button(page, "Run now").click();
       await sees(page.locator(".check"), "connection refused");
     }));
 
-  it("opens Intentions for a link to Consul's page", () =>
+  it("the web UI opens the Intentions page for Consul's /ui/dc1/intentions URL", () =>
     visit(url("dc1/intentions"), {}, (page) => sees(page, "No intentions yet")));
 
-  it("opens Access for a link to Consul's pages of ACLs", () =>
+  it("the web UI opens the Access page for Consul's /ui/dc1/acls/tokens URL", () =>
     visit(url("dc1/acls/tokens"), {}, (page) => page.getByRole("heading", { level: 1, name: "Access" }).waitFor()));
 });

@@ -15,7 +15,7 @@ const planted = {
   "scrolls sideways": `<p>${"W".repeat(500)}</p>`,
 };
 
-describe("a visit", needsChromium, () => {
+describe("the browser test helper visit()", needsChromium, () => {
   const server = createServer(({ url = "" }, answer) => {
     answer.writeHead(200, { "content-type": "text/html", "content-security-policy": "style-src 'self'" });
     answer.end(
@@ -26,7 +26,7 @@ describe("a visit", needsChromium, () => {
   after(() => closeBrowser().finally(() => server.close()));
 
   for (const [at, offence] of Object.keys(planted).entries())
-    it(`fails with: ${offence}`, () =>
+    it(`the browser test helper visit() fails on a page with this defect: ${offence}`, () =>
       assert.rejects(
         visit(`http://127.0.0.1:${(server.address() as AddressInfo).port}/${at}`, {}, accessible),
         new RegExp(offence),

@@ -44,7 +44,7 @@ describe("the web UI during incidents", needsChromium, () => {
     return site.stop();
   });
 
-  it("a new cluster has a filled timeline, and is healthy only while autopilot says so", () =>
+  it("the Overview page fits a new cluster's timeline and shows Healthy only with autopilot's report", () =>
     watch(async (page) => {
       await heading(page, "All four services are passing");
       await caption(page, "api", /^passing for/);
@@ -61,7 +61,7 @@ describe("the web UI during incidents", needsChromium, () => {
       await sees(page, "The health of the cluster is unknown.");
     }));
 
-  it("a rolling deploy is no outage, but a first run that fails shows its error at once", () =>
+  it("the Overview page shows a rolling deploy as starting, but a failed first check as down", () =>
     watch(async (page) => {
       await register("web-2", site.agent, { TTL: "1h" });
       await heading(page, "web is starting");
@@ -86,7 +86,7 @@ describe("the web UI during incidents", needsChromium, () => {
       assert.equal(await page.getByText("became critical").count(), 0);
     }));
 
-  it("a check that never reports stops being called starting", () =>
+  it("the Overview page changes a service from starting to down after a minute without a check result", () =>
     watch(async (page) => {
       await page.clock.install();
       await page.reload();
@@ -97,7 +97,7 @@ describe("the web UI during incidents", needsChromium, () => {
       await deregister("mute-1");
     }));
 
-  it("a flapping check is counted", () =>
+  it("the Overview page counts the failures of a flapping check", () =>
     watch(async (page) => {
       for (let round = 0; round < 3; round++) {
         await report("api-1", "critical", "timeout");
@@ -110,7 +110,7 @@ describe("the web UI during incidents", needsChromium, () => {
       await photograph(page, "flapping");
     }));
 
-  it("two causes at once take a service down, which comes first everywhere", () =>
+  it("the web UI ranks a service first when a failed node and a failed check together take it down", () =>
     watch(async (page) => {
       // To the others, a stopped process is a node behind a partition.
       app.signal("SIGSTOP");
@@ -141,7 +141,7 @@ describe("the web UI during incidents", needsChromium, () => {
       await sees(page, /^Down. Two of two instances have been failing/);
     }));
 
-  it("a partition that heals is a recovery", () =>
+  it("the Overview page shows a healed partition as a recovery", () =>
     watch(async (page) => {
       await heading(page, "payments is down");
       app.signal("SIGCONT");
@@ -153,7 +153,7 @@ describe("the web UI during incidents", needsChromium, () => {
       await photograph(page, "healed");
     }));
 
-  it("a server that autopilot removed is not back, and the cluster is at risk", () =>
+  it("the Overview page shows a server that autopilot cleaned up as removed and the cluster as at risk", () =>
     watch(async (page) => {
       await sees(card(page), "Healthy");
       await site.group.kill(site.group.servers[2]!);
@@ -173,7 +173,7 @@ describe("the web UI during incidents", needsChromium, () => {
       await sees(page, "consul-3 was removed without having recovered");
     }));
 
-  it("a lost majority is the headline, with the failed server from gossip", () =>
+  it("the Overview page reports quorum loss in its headline and names the failed server", () =>
     watch(async (page) => {
       await site.group.kill(site.group.servers[1]!);
       await heading(page, "The cluster has no leader");

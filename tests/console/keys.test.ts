@@ -9,7 +9,7 @@ import { needsChromium } from "./support/browser.ts";
 import { fillKeys } from "./support/shop-keys.ts";
 import { Site } from "./support/site.ts";
 
-describe("the web UI's keys", needsChromium, () => {
+describe("the web UI's Key/value, Locks and Settings pages", needsChromium, () => {
   let site: Site;
   before(async () => {
     site = await Site.start();
@@ -17,9 +17,9 @@ describe("the web UI's keys", needsChromium, () => {
   });
   after(() => site.stop());
 
-  describe("a value", () => values(() => site));
-  describe("a folder", () => folders(() => site));
-  describe("the page", () => locksAndSettings(() => site));
+  describe("KV values", () => values(() => site));
+  describe("KV folders", () => folders(() => site));
+  describe("the Locks and Settings pages", () => locksAndSettings(() => site));
   // These come last, because they leave 100,000 keys behind.
-  describe("the tree", () => hardCases(() => site));
+  describe("unusual keys and large stores", () => hardCases(() => site));
 });

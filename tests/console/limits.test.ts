@@ -23,7 +23,7 @@ const filesOfFirstPage = (page: Page): Promise<string[]> =>
       .map(({ name }) => name);
   });
 
-describe("the web UI under strain", needsChromium, () => {
+describe("limits of the web UI", needsChromium, () => {
   let site: Site;
   const register = (Service: string, Node = "box") =>
     site.put("/v1/catalog/register", { Node, Address: "10.0.0.1", Service: { Service } });
@@ -33,7 +33,7 @@ describe("the web UI under strain", needsChromium, () => {
   });
   after(() => site.stop());
 
-  it("stays within its budget of bytes", () =>
+  it("the web UI's bundle stays within its size budget", () =>
     visit(site.url("overview"), {}, async (page) => {
       await heading(page, "Both services are passing");
       await measureOpening(page, "while the browser starts");
@@ -56,14 +56,14 @@ describe("the web UI under strain", needsChromium, () => {
       for (const [part, [size, limit]] of Object.entries(budget)) assert.ok(size > 0 && size <= limit * 1024, part);
     }));
 
-  it("names all scripts of the first page in its document", () =>
+  it("the web UI preloads exactly the scripts of its first page", () =>
     visit(site.url("services"), {}, async (page) => {
       await measureOpening(page, "with an empty cache");
       const named = await page.$$eval("link[rel=modulepreload]", (links: HTMLLinkElement[]) => links.map(({ href }) => href));
       assert.deepEqual((await filesOfFirstPage(page)).filter((url) => url.endsWith(".js")).sort(), named.sort());
     }));
 
-  it("works behind a reverse proxy under any path", async () => {
+  it("the web UI works behind a reverse proxy under a path prefix", async () => {
     const prefix = "/tools/ui/consul";
     const strays: string[] = [];
     const proxy = createServer(({ url = "", headers }, answer) => {
@@ -86,7 +86,7 @@ describe("the web UI under strain", needsChromium, () => {
     }).finally(() => proxy.close());
   });
 
-  it("leaves the blocking queries to one of several tabs, and all stay live", () =>
+  it("the web UI runs blocking queries in only one tab and keeps all tabs up to date", () =>
     visit(site.url("services"), {}, async (page) => {
       const waitOf = (tab: typeof page, wait: string) => tab.waitForRequest(new RegExp(`ui/nodes.*wait=${wait}`));
       await sees(page, "a/b 订单");
@@ -97,7 +97,7 @@ describe("the web UI under strain", needsChromium, () => {
       await Promise.all([waitOf(page, "50s"), second.goto("about:blank")]);
     }));
 
-  it("ends its blocking queries when the tab is hidden, and catches up afterwards", () =>
+  it("the web UI cancels blocking queries in a hidden tab and catches up when it is shown", () =>
     visit(new URL("/v1/status/leader", site.url("")).href, {}, async (page) => {
       // A browser without a screen never hides a tab by itself.
       const hide = (value: boolean) =>
@@ -114,7 +114,7 @@ describe("the web UI under strain", needsChromium, () => {
       await sees(page, "meanwhile");
     }));
 
-  it("says when its answers are old, and when a datacenter is out of reach", () =>
+  it("the web UI warns about stale data and an unreachable datacenter", () =>
     visit(site.url("services").replace("fra1", "mars"), {}, async (page) => {
       await sees(page, "The agent reaches no server of mars.");
       await page.route("**/catalog/node/-*", (route) => route.fulfill({ headers: { "X-Consul-LastContact": "40000" } }));
@@ -124,7 +124,7 @@ describe("the web UI under strain", needsChromium, () => {
       await sees(page, "a/b 订单");
     }));
 
-  it("shows hostile names as text", async () => {
+  it("the web UI escapes malicious service and node names and keeps its layout", async () => {
     for (const name of Object.values(hostile)) {
       const Service = { ID: "x", Service: name, Tags: [name], Meta: { link: "javascript:alert(1)" } };
       await site.put("/v1/catalog/register", {
@@ -162,7 +162,7 @@ describe("the web UI under strain", needsChromium, () => {
     });
   });
 
-  it("draws at most 60 of 5,000 rows, and Back returns to the same one", async () => {
+  it("the web UI renders at most 60 of 5,000 service rows, and Back returns to the same row", async () => {
     const numbers = Array.from({ length: 5000 }, (_, at) => at);
     const fill = (name: (at: number) => string) =>
       site.transact(

@@ -148,7 +148,7 @@ describe("the service mesh in the web UI", needsChromium, () => {
   });
   after(() => Promise.all([closeBrowser(), agent.stop()]));
 
-  it("folds sidecars into their services, and says what a failing one means", () =>
+  it("the web UI groups sidecars with their services and explains the effect of a failing one", () =>
     open("services", async (page) => {
       await lists(page, "api", "admin", "consul", "db", "web");
       await link(page, "api").click();
@@ -171,7 +171,7 @@ describe("the service mesh in the web UI", needsChromium, () => {
       await page.locator("tr", { hasText: "api" }).getByText("Critical").first().waitFor();
     }));
 
-  it("lists intentions by precedence, and tells why one service may call another", () =>
+  it("the Intentions page sorts by precedence and explains whether one service may call another", () =>
     open("intentions", async (page) => {
       await lists(page, "admin", "web", "* (all services)");
       await sees(page, "Without an intention, a connection is denied.");
@@ -192,9 +192,10 @@ describe("the service mesh in the web UI", needsChromium, () => {
       await lists(page, "* (all services)");
     }));
 
-  it("creates, changes and deletes an intention", () => open("intentions", (page) => managesAnIntention(page, api)));
+  it("the Intentions page creates, updates and deletes an intention", () =>
+    open("intentions", (page) => managesAnIntention(page, api)));
 
-  it("keeps L7 permissions through an edit, and overwrites no newer change", () =>
+  it("the Intentions page preserves L7 permissions on edit and does not overwrite a concurrent change", () =>
     open("intentions/default:admin:default:api", async (page) => {
       await field(page, "Description").fill("Read only");
       await button(page, "Save").click();
@@ -219,7 +220,7 @@ describe("the service mesh in the web UI", needsChromium, () => {
       assert.deepEqual((await api.get(exact("admin"))).Permissions[1].HTTP.Methods, ["GET", "OPTIONS"]);
     }));
 
-  it("keeps the IDs and the metadata of intentions that have them", async () => {
+  it("the Intentions page preserves the ID and Meta of a legacy intention", async () => {
     const body = { SourceName: "web", DestinationName: "old", Action: "deny", Meta: { team: "a" } };
     const { ID } = await api.ask("POST", "/v1/connect/intentions", body);
     await open(`intentions/${ID}`, async (page) => {
@@ -233,7 +234,7 @@ describe("the service mesh in the web UI", needsChromium, () => {
     assert.deepEqual([Action, Meta], ["allow", body.Meta]);
   });
 
-  it("shows the topology of a service, and creates a missing intention from there", () =>
+  it("the Topology tab shows a service's upstreams and downstreams and creates a missing intention", () =>
     open("services/api/topology", async (page) => {
       const expected = {
         web: ["1 of 1 healthy", "Allowed", "web → api"],
@@ -252,7 +253,7 @@ describe("the service mesh in the web UI", needsChromium, () => {
       await sees(page, "Deleted api → db");
     }));
 
-  it("adds the calls of a native service, which the agent infers", async () => {
+  it("the Topology tab shows the inferred calls of a Connect-native service", async () => {
     await api.put("/v1/catalog/register", {
       Node: "n",
       Address: "10.0.0.1",
@@ -262,13 +263,13 @@ describe("the service mesh in the web UI", needsChromium, () => {
     await open("services/web/topology", (page) => sees(call(page, "bot"), "inferred"));
   });
 
-  it("creates, changes and deletes config entries and prepared queries", () =>
+  it("the Config page creates, updates and deletes config entries and prepared queries", () =>
     open("config", async (page) => {
       await managesAnEntry(page, api);
       await managesAQuery(page, api);
     }));
 
-  it("executes a template under a name, and keeps a draft while the user is on another page", async () => {
+  it("the Config page executes a prepared query template and keeps a draft across navigation", async () => {
     const template = { Name: "any-", Template: { Type: "name_prefix_match" }, Service: { Service: `\${name.suffix}` } };
     const { ID } = await api.ask("POST", "/v1/query", template);
     await open(`config/queries/${ID}`, async (page) => {
@@ -284,7 +285,7 @@ describe("the service mesh in the web UI", needsChromium, () => {
     });
   });
 
-  it("offers an example of each kind that the agent accepts", () =>
+  it("the Config page offers a valid example for each of its ten config entry kinds", () =>
     open("config/entries?new", async (page) => {
       await field(page, "Definition").waitFor();
       const kinds = await page.locator("select option").allTextContents();
@@ -296,7 +297,7 @@ describe("the service mesh in the web UI", needsChromium, () => {
       }
     }));
 
-  it("refuses to save a query whose token it may not read, and shows no denial as an empty list", async () => {
+  it("the web UI does not save a prepared query with a redacted token, and reports denied intention reads", async () => {
     const body = { Name: "secret", Token: managementSecret, Service: { Service: "db" } };
     const { ID } = await api.ask("POST", "/v1/query", body);
     const token = await tokenWith(fetchHere, 'query_prefix "" { policy = "write" }');
@@ -311,7 +312,7 @@ describe("the service mesh in the web UI", needsChromium, () => {
     assert.equal((await api.get(`/v1/query/${ID}`))[0].Token, managementSecret);
   });
 
-  it("takes no name for another one that differs by a space or a namespace", () =>
+  it("the Intentions page does not confuse names that differ by a trailing space or a namespace", () =>
     open("intentions/web%20/cache", async (page) => {
       for (const name of ["Allow", "Save"]) await button(page, name).click();
       await sees(page, "Saved web");
@@ -320,7 +321,7 @@ describe("the service mesh in the web UI", needsChromium, () => {
       await sees(page.locator(".answer"), "the page cannot ask about this name");
     }));
 
-  it("does not say that a service has no callers if the token hides them", async () => {
+  it("the Topology tab warns that ACLs may hide downstreams instead of reporting none", async () => {
     const token = await tokenWith(fetchHere, 'service "db" { policy = "read" } node_prefix "" { policy = "read" }');
     const act = async (page: Page) => {
       await sees(page, "There may be calls of proxies that your token may not read.");
@@ -329,7 +330,7 @@ describe("the service mesh in the web UI", needsChromium, () => {
     await open("services/db/topology", act, { token });
   });
 
-  it("refuses a write that would round a number, or drop the metadata of an entry", async () => {
+  it("the web UI rejects a config entry write that would round a large number or drop Meta", async () => {
     const entry = { Kind: "service-intentions", Name: "ledger", Meta: { team: "a" }, Sources: [{ Name: "web", Action: "deny" }] };
     await api.put("/v1/config", entry);
     await open("intentions/web/ledger", async (page) => {
@@ -346,7 +347,7 @@ describe("the service mesh in the web UI", needsChromium, () => {
     await api.ask("DELETE", "/v1/config/service-intentions/ledger");
   });
 
-  it("forgets drafts at a sign-out", async () => {
+  it("the web UI discards unsaved drafts on sign-out", async () => {
     await api.put("/v1/kv/password", "hunter2");
     await open("config/entries/service-defaults/api", async (page) => {
       await button(page, "Edit").click();
@@ -364,7 +365,7 @@ describe("the service mesh in the web UI", needsChromium, () => {
     });
   });
 
-  it("says what an agent without the plugins lacks", () =>
+  it("the web UI explains that intentions, config entries and prepared queries are unavailable on a 501", () =>
     open("services/api", async (page) => {
       await heading(page, "api");
       await page.route(/v1\/(connect|config|query)/, (route) => route.fulfill({ status: 501, body: "Not implemented" }));
@@ -378,7 +379,7 @@ describe("the service mesh in the web UI", needsChromium, () => {
       await sees(page, "This agent serves no prepared queries");
     }));
 
-  it("fits the narrowest phone, in Chinese and in the dark", () => {
+  it("the service mesh pages are accessible in Chinese and dark mode on the narrowest screen", () => {
     const pages = {
       "intentions?source=admin&destination=api": "取决于具体请求",
       "intentions/admin/api": "/v1/secrets",
@@ -404,7 +405,7 @@ describe("the service mesh in a secondary datacenter", needsChromium, () => {
   const agents: RunningAgent[] = [];
   after(() => Promise.all([closeBrowser(), ...agents.map((agent) => agent.stop())]));
 
-  it("is edited with the indexes of the primary datacenter", async () => {
+  it("the web UI of a secondary datacenter saves intentions and config entries to the primary", async () => {
     const primary = await RunningAgent.start();
     agents.push(primary);
     const api = apiOf(() => primary);
@@ -453,7 +454,7 @@ describe("the service mesh of a real Consul", "missing" in peer ? { skip: peer.m
   });
   after(() => Promise.all([closeBrowser(), command.stop(), agent.stop()]));
 
-  it("has a topology from the upstreams of its proxies, and the same pages", () =>
+  it("`consul console` shows a real Consul's topology and edits intentions, config entries and queries", () =>
     visit(`${command.url}dc1/services/api/topology`, {}, async (page) => {
       await sees(page, "these are only the upstreams that proxies declare");
       await sees(call(page, "web"), "Allowed");

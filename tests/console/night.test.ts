@@ -7,7 +7,7 @@ import { button, clipboard, heading, lists, press } from "./support/hands.ts";
 import { loseWorker, openShop, type Shop, spoil } from "./support/shop.ts";
 import { Site } from "./support/site.ts";
 
-describe("a night with the web UI", needsChromium, () => {
+describe("the web UI on a cluster with 40 services", needsChromium, () => {
   let site: Site;
   let shop: Shop;
   before(async () => {
@@ -18,7 +18,7 @@ describe("a night with the web UI", needsChromium, () => {
   after(() => site.stop());
   const checksOfApi = async () => (await shop.api.json("/v1/agent/checks")) as Record<string, { Notes: string }>;
 
-  it("the overview follows the cluster from empty to calm to failing", () =>
+  it("the Overview page updates live as the cluster goes from empty to healthy to failing", () =>
     visit(new URL("/", site.url("")).href, {}, async (page) => {
       await sees(page, "Waiting for the first service");
       assert.equal(page.url(), site.url("overview"));
@@ -53,7 +53,7 @@ describe("a night with the web UI", needsChromium, () => {
     { language: "zh", theme: "dark", screen: "narrowest" },
   ];
   for (const visitor of visitors)
-    it(`every page reads well and passes axe: ${Object.values(visitor).join(", ")}`, () =>
+    it(`the web UI's catalog pages describe failures and pass axe: ${Object.values(visitor).join(", ")}`, () =>
       visit(site.url("overview"), visitor, async (page) => {
         for (const [path, texts] of Object.entries(readings)) {
           await page.goto(site.url(path));
@@ -66,7 +66,7 @@ describe("a night with the web UI", needsChromium, () => {
         await accessible(page);
       }));
 
-  it("the search takes words, tokens and expressions, and lives in the address", () =>
+  it("the Services page searches by text, qualifier or filter expression and keeps the search in the URL", () =>
     visit(site.url("services?q=tag:pci&sort=-name"), {}, async (page) => {
       await lists(page, "payments", "ledger", "billing");
       await button(page, "Degraded 1").click();
@@ -86,7 +86,7 @@ describe("a night with the web UI", needsChromium, () => {
       await lists(page, "vault", "fraud-scoring", "auth");
     }));
 
-  it("a service tells what led up to its failure, and links of Consul's page lead to it", () =>
+  it("a service's page shows the changes before its failure and opens from the URLs of Consul's UI", () =>
     visit(site.url("services/payments/instances"), {}, async (page) => {
       await sees(page.locator(".feed"), "config/payments/limit");
       assert.equal(await page.getByText("config/cart").count(), 0);
@@ -103,7 +103,7 @@ describe("a night with the web UI", needsChromium, () => {
       await sees(page, "The node is external: it has no agent.");
     }));
 
-  it("the keyboard alone finds an instance, and its agent puts it into maintenance", () =>
+  it("the web UI finds an instance, runs its check and toggles its maintenance by keyboard alone", () =>
     visit(site.url("overview"), {}, async (page) => {
       await sees(page, "Run check");
       await press(page, "?");
@@ -128,7 +128,7 @@ describe("a night with the web UI", needsChromium, () => {
       await heading(page, "Nodes");
     }));
 
-  it("no row moves under the pointer", () =>
+  it("the Services page does not reorder rows while the mouse is over them", () =>
     visit(site.url("services?q=pci"), {}, async (page) => {
       await page.getByRole("link", { name: "billing" }).hover();
       shop.health.passes = true;
@@ -138,7 +138,7 @@ describe("a night with the web UI", needsChromium, () => {
       await lists(page, "billing", "ledger", "payments");
     }));
 
-  it("a pulse names the time of an outage when it has the focus", () =>
+  it("the Services page shows an outage's times when its health history bar has the focus", () =>
     visit(site.url("services?q=payments"), {}, async (page) => {
       const shown = () =>
         page
@@ -150,7 +150,7 @@ describe("a night with the web UI", needsChromium, () => {
       assert.match(await shown(), /Degraded \d\d:\d\d–\d\d:\d\d/);
     }));
 
-  it("several services are removed at once, and brought back as they were", () =>
+  it("the Services page deregisters several services at once, and undo restores them", () =>
     visit(site.url("services?q=pci"), {}, async (page) => {
       const ledger = async () => JSON.stringify(await site.agent.json("/v1/health/service/ledger")).replace(/Index":\d+/g, "");
       const before = await ledger();
@@ -168,7 +168,7 @@ describe("a night with the web UI", needsChromium, () => {
       assert.equal(await ledger(), before);
     }));
 
-  it("a phone removes a lost node, and an instance at its own agent", () =>
+  it("the web UI on a phone removes a failed node and deregisters an instance at its own agent", () =>
     visit(site.url("overview"), { screen: "phone" }, async (page) => {
       await button(page, "Remove node").tap();
       await sees(page, "1 service and 1 check go with it.");
@@ -182,7 +182,7 @@ describe("a night with the web UI", needsChromium, () => {
       assert.equal((await shop.api.request("GET", "/v1/agent/service/auth")).status, 404);
     }));
 
-  it("a service is registered, but none is replaced", () =>
+  it("the Services page registers a service but does not replace an existing one", () =>
     visit(site.url("services"), {}, async (page) => {
       await button(page, "Register").click();
       await press(page, "c a r t Enter");
@@ -196,7 +196,7 @@ describe("a night with the web UI", needsChromium, () => {
       );
     }));
 
-  it("the page outlives the leader, the majority and its own agent", async () => {
+  it("the web UI survives the loss of the leader, the quorum and its own agent, and reconnects", async () => {
     const { group } = site;
     const leader = await group.leader();
     const [own, other] = [group.others(leader)[0]!, group.others(leader)[1]!];

@@ -7,10 +7,10 @@ import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { closeBrowser, needsChromium, newProfile } from "./support/browser.ts";
 
-describe("a foreign page in Chromium", needsChromium, () => {
+describe("cross-origin pages in Chromium", needsChromium, () => {
   after(closeBrowser);
 
-  it("reads and writes nothing under a rebound name, whatever headers it sets", async () => {
+  it("a DNS-rebinding page in Chromium gets 403 for reads and writes, even with spoofed headers", async () => {
     await using agent = await createAgent({ config: { http_config: { allowed_hosts: ["ops.test"] } } });
     const page = await (await newProfile({})).newPage();
     const statusesAt = async (name: string) => {
@@ -25,7 +25,7 @@ describe("a foreign page in Chromium", needsChromium, () => {
     assert.deepEqual(await statusesAt("ops.test"), [200, 200]);
   });
 
-  it("cannot post a form to the agent", async () => {
+  it("a cross-origin page in Chromium cannot POST a form to the agent", async () => {
     await using agent = await createAgent({ config: {} });
     const form = `<!doctype html><form method="post" action="${agent.url}/v1/acl/logout"><button>Win</button></form>`;
     const site = createServer((_, answer) => answer.end(form)).unref();

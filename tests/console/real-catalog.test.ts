@@ -21,7 +21,7 @@ describe("the catalog of a real Consul", "missing" in peer ? { skip: peer.missin
   });
   after(() => Promise.all([command.stop(), site.stop()]));
 
-  it("is live, leaves out the history, and repairs only at the agent behind the page", () =>
+  it("`consul console` shows a real Consul's catalog live, without history or actions on other agents", () =>
     visit(command.url.href, {}, async (page) => {
       await sees(page, "Waiting for the first service");
       for (const { agent } of site.group.running.slice(0, 2))
@@ -56,5 +56,6 @@ describe("the catalog of a real Consul", "missing" in peer ? { skip: peer.missin
       await sees(page, "Its only service is passing.");
     }));
 
-  it("keeps a newer registration through an undo", () => undoKeepsNewer(site, `${command.url}fra1/nodes`));
+  it("undo in `consul console` does not overwrite a newer registration in a real Consul", () =>
+    undoKeepsNewer(site, `${command.url}fra1/nodes`));
 });

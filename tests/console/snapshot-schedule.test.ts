@@ -6,10 +6,10 @@ import { describe, it } from "../support/harness.ts";
 import { RunningAgent, temporaryFolder } from "../support/program.ts";
 import { closeBrowser, needsChromium, sees, visit } from "./support/browser.ts";
 
-describe("the overview", needsChromium, () => {
+describe("the Overview page", needsChromium, () => {
   after(closeBrowser);
 
-  it("shows the age of the last snapshot, and marks a schedule that fails", async (test) => {
+  it("the Overview page shows the age of the last scheduled snapshot and flags a failing schedule", async (test) => {
     const parent = temporaryFolder();
     const agent = await RunningAgent.start({
       args: ["-dev", `-hcl=snapshot_schedule { interval = "1s" path = "${parent}/disk/backups" }`],

@@ -30,14 +30,14 @@ async function leaveDuring(page: Page, url: RegExp, act: () => Promise<void>): P
   await route.request().response();
 }
 
-describe("the web UI among traps", needsChromium, () => {
+describe("the web UI with malicious names and races", needsChromium, () => {
   let site: Site;
   before(async () => {
     site = await Site.start({ names: ["consul-1"] });
   });
   after(() => site.stop());
 
-  it("lets no name steer a write to something else", async () => {
+  it("the web UI does not let `..` in a node name or service ID redirect a write", async () => {
     await site.put("/v1/agent/service/register", { Name: "victim" });
     await site.put("/v1/agent/service/register", { Name: "bait", ID: "x/../victim" });
     const Node = "../service/deregister/victim";
@@ -57,7 +57,7 @@ describe("the web UI among traps", needsChromium, () => {
     assert.equal((await site.agent.request("GET", "/v1/agent/service/victim")).status, 200);
   });
 
-  it("shows sidecars, and gateways without a port, like other services", async () => {
+  it("the web UI opens the pages of a sidecar and of a gateway without a port", async () => {
     await site.put("/v1/agent/service/register", { Name: "car", Connect: { SidecarService: {} } });
     await site.put("/v1/agent/service/register", { Name: "gate", Kind: "ingress-gateway" });
     await visit(site.url("services/car-sidecar-proxy"), {}, async (page) => {
@@ -68,7 +68,7 @@ describe("the web UI among traps", needsChromium, () => {
     for (const id of ["car", "gate"]) await site.agent.request("PUT", `/v1/agent/service/deregister/${id}`);
   });
 
-  it("carries neither a copy nor an undo into another datacenter", async () => {
+  it("the web UI applies no pending KV copy or undo to another datacenter after a switch", async () => {
     await site.putKeys({ "secret/a": "1" });
     await visit(site.url("kv/secret/"), {}, async (page) => {
       await choose(page, "Copy to…");
@@ -85,16 +85,16 @@ describe("the web UI among traps", needsChromium, () => {
     });
   });
 
-  it("calls the cluster healthy only while autopilot says so", () =>
+  it("the Cluster page shows the health as unknown when the autopilot request fails", () =>
     visit(site.url("cluster"), {}, async (page) => {
       await sees(page, "The cluster is healthy");
       await page.route(/autopilot\/health/, (route) => route.fulfill({ status: 500, body: "rpc error" }));
       await heading(page, "The health of the cluster is unknown");
     }));
 
-  it("overwrites no newer registration with an undo", () => undoKeepsNewer(site, site.url("nodes")));
+  it("undo in the web UI does not overwrite a newer registration", () => undoKeepsNewer(site, site.url("nodes")));
 
-  it("keeps a byte order mark and mixed line ends, under a name that begins with dots", async () => {
+  it("the KV page preserves a byte order mark and mixed line endings in a key that starts with `..`", async () => {
     const key = "..\u200b";
     await site.putKeys({ [key]: "\ufeffa\nb\r\nc\rd\n" });
     await visit(site.url(`kv/?path=${key}`), {}, async (page) => {
@@ -105,7 +105,7 @@ describe("the web UI among traps", needsChromium, () => {
     assert.deepEqual(await site.readKeys(key), { [key]: "\ufeffa\nB\r\nnew\r\nc\rd\n" });
   });
 
-  it("copies no control character into a terminal", async () => {
+  it("the KV page's Copy as command escapes control characters", async () => {
     const key = "it's\x15reboot\r";
     await site.putKeys({ [key]: "1" });
     await visit(site.url(`kv/?path=${encodeURIComponent(key)}`), {}, async (page) => {
@@ -117,7 +117,7 @@ describe("the web UI among traps", needsChromium, () => {
     });
   });
 
-  it("follows a restored snapshot, and stays with a vanished key that ends in /edit", async () => {
+  it("the KV page follows a snapshot restore and stays on a removed key that ends in /edit", async () => {
     const snapshot = `${site.group.root}/before.snap`;
     await site.putKeys({ right: "other" });
     await site.agent.insist(["snapshot", "save", snapshot]);
@@ -131,7 +131,7 @@ describe("the web UI among traps", needsChromium, () => {
   });
 
   for (const name of ["__proto__", ".."])
-    it(`survives ${name} as every name and every parameter`, async () => {
+    it(`the web UI does not crash with ${name} as every name and URL parameter`, async () => {
       const Check = { CheckID: name, Name: name, ServiceID: name, Status: name, Type: name };
       await site.put("/v1/catalog/register", { Node: name, Address: name, Service: { Service: name }, Check });
       await site.putKeys({ [name]: `{"${name}":1}` });

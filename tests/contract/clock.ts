@@ -13,11 +13,11 @@ export function clockContract(subject: Subject): void {
   };
 
   describe(`clock of ${subject.name}`, () => {
-    claim(subject, "a timer fires no earlier than its delay", async () => {
+    claim(subject, "Clock.after fires no earlier than its delay", async () => {
       for (const delay of [0, 0.4, 1, 1.5, 7, 20]) assert.ok(await elapsed(delay), `delay ${delay}`);
     });
 
-    claim(subject, "what is to run soon runs in the order in which it was asked for, each once and not at once", async () => {
+    claim(subject, "runSoon runs callbacks asynchronously, once each and in order", async () => {
       const order: number[] = [];
       const all = deferred<void>();
       for (const which of [1, 2, 3]) {
@@ -31,7 +31,7 @@ export function clockContract(subject: Subject): void {
       assert.deepEqual(order, [1, 2, 3]);
     });
 
-    claim(subject, "timers fire in the order of their delays, not of their making", async () => {
+    claim(subject, "Clock.after fires timers in order of delay, not of creation", async () => {
       for (;;) {
         const order: number[] = [];
         const all = deferred<void>();
@@ -63,14 +63,14 @@ export function clockContract(subject: Subject): void {
       assert.equal(fired, false);
     });
 
-    claim(subject, "a timer cancelled after it fired is harmless", async () => {
+    claim(subject, "cancelling a timer after it fired does not throw", async () => {
       const fired = deferred<void>();
       const timer = clock.after(0, () => fired.resolve());
       await fired.promise;
       timer.cancel();
     });
 
-    claim(subject, "a delay beyond 2^31 milliseconds does not fire at once", async () => {
+    claim(subject, "Clock.after does not fire at once for a delay of 2^31 ms or more", async () => {
       let fired = false;
       const timers = [2 ** 31, 2 ** 40, Infinity].map((delay) =>
         clock.after(delay, () => {
@@ -82,7 +82,7 @@ export function clockContract(subject: Subject): void {
       assert.equal(fired, false);
     });
 
-    claim(subject, "monotonic time never goes back, and wall time is of this century", async () => {
+    claim(subject, "Clock.monotonic never goes back, and Clock.wall returns whole milliseconds of this century", async () => {
       let last = clock.monotonic();
       for (let reading = 0; reading < 1000; reading++) {
         const now = clock.monotonic();

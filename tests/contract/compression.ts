@@ -8,21 +8,21 @@ export function compressionContract(name: string, compression: Compression): voi
   describe(`${name}: compression`, () => {
     const content = Uint8Array.from({ length: 300_000 }, (_, at) => (at * at) >> 7);
 
-    it("makes a gzip file that others read, from any pieces", async () => {
+    it("Compression.gzip turns chunked input into a file that zlib can read", async () => {
       const file = await whole(compression.gzip(pieces(content, 7_001)));
       assert.deepEqual(new Uint8Array(gunzipSync(file)), content);
     });
 
-    it("reads what others made, from any pieces", async () => {
+    it("Compression.gunzip reads zlib's output in chunks", async () => {
       assert.deepEqual(await whole(compression.gunzip(pieces(new Uint8Array(gzipSync(content)), 911))), content);
     });
 
-    it("of nothing is a gzip file too", async () => {
+    it("Compression.gzip makes a valid file from empty input", async () => {
       assert.equal(gunzipSync(await whole(compression.gzip(pieces(new Uint8Array(0), 1)))).length, 0);
     });
 
     if (compression.gzipWhole !== undefined)
-      it("of a whole body of any size makes a gzip file that holds no other memory", async () => {
+      it("Compression.gzipWhole returns a valid file in a buffer of exactly its size", async () => {
         for (const length of [0, 4, 513, 5000, 65_536, 65_537, content.length]) {
           const file = await compression.gzipWhole!(content.subarray(0, length));
           assert.deepEqual(new Uint8Array(gunzipSync(file)), content.subarray(0, length));
@@ -30,7 +30,7 @@ export function compressionContract(name: string, compression: Compression): voi
         }
       });
 
-    it("throws for a file that ends early, one with a wrong checksum, and one that is none", async () => {
+    it("Compression.gunzip rejects a truncated file, a wrong checksum and non-gzip input", async () => {
       const file = new Uint8Array(gzipSync(content));
       const wrong = file.slice();
       wrong[file.length - 5] = (wrong[file.length - 5] as number) ^ 1;
@@ -38,7 +38,7 @@ export function compressionContract(name: string, compression: Compression): voi
         await assert.rejects(whole(compression.gunzip(pieces(broken, 4_096))));
     });
 
-    it("throws what the content throws", async () => {
+    it("Compression.gzip propagates an error of its source", async () => {
       async function* failing(): AsyncGenerator<Bytes> {
         yield content;
         throw new Error("the source is gone");
@@ -46,7 +46,7 @@ export function compressionContract(name: string, compression: Compression): voi
       await assert.rejects(whole(compression.gzip(failing())), /the source is gone/);
     });
 
-    it("that is left early lets go of its content", async () => {
+    it("Compression.gzip closes its source when the consumer stops early", async () => {
       let released = false;
       async function* endless(): AsyncGenerator<Bytes> {
         try {

@@ -8,14 +8,14 @@ const hex = (text: string): Uint8Array => fromHex(text) ?? assert.fail(`no hex: 
 export function cryptoContract(subject: Subject): void {
   const { crypto } = subject.runtime;
   describe(`crypto of ${subject.name}`, () => {
-    claim(subject, "digests are those of RFC 1321 and FIPS 180-4", async () => {
+    claim(subject, "Crypto.md5 and Crypto.sha256 match the vectors of RFC 1321 and FIPS 180-4", async () => {
       const sha256 = (content: string): string => toHex(crypto.sha256().update(utf8(content)).digest());
       assert.equal(toHex(crypto.md5(utf8("abc"))), "900150983cd24fb0d6963f7d28e17f72");
       assert.equal(sha256("abc"), "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
       assert.equal(sha256(""), "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855");
     });
 
-    claim(subject, "SHA-256 is the same however the content is cut, and ends with its digest", async () => {
+    claim(subject, "Crypto.sha256 gives the same digest for any chunking, and throws if used after digest()", async () => {
       const content = pattern(300);
       const whole = crypto.sha256().update(content).digest();
       for (const size of [1, 63, 64, 65, 299]) {
@@ -27,14 +27,14 @@ export function cryptoContract(subject: Subject): void {
       }
     });
 
-    claim(subject, "SHA-256 takes what a piece holds at that moment: its memory may be used again", async () => {
+    claim(subject, "Crypto.sha256 is unaffected when a buffer is overwritten after update()", async () => {
       const piece = utf8("abc");
       const hash = crypto.sha256().update(piece);
       piece.fill(0);
       assert.deepEqual(hash.digest(), crypto.sha256().update(utf8("abc")).digest());
     });
 
-    claim(subject, "sealing gives ciphertext and tag of the GCM specification's test cases 4, 10 and 16", async () => {
+    claim(subject, "Crypto.seal matches test cases 4, 10 and 16 of the AES-GCM specification", async () => {
       const key = hex("feffe9928665731c6d6a8f9467308308feffe9928665731c6d6a8f9467308308");
       const plain = hex(
         "d9313225f88406e5a55909c5aff5269a86a7a9531534f7da2e4c303d8a318a721c3c0c95956809532fcf0e2449a6b525b16aedf5aa0de657ba637b39",
@@ -60,7 +60,7 @@ export function cryptoContract(subject: Subject): void {
         assert.equal(toHex(crypto.seal(key.slice(0, keyLength), hex("cafebabefacedbaddecaf888"), plain, extra)), sealed);
     });
 
-    claim(subject, "what was sealed opens with the same key, nonce and extra, for every key length", async () => {
+    claim(subject, "Crypto.open decrypts the output of Crypto.seal for every AES key length", async () => {
       for (const keyLength of [16, 24, 32]) {
         for (const length of [0, 1, 1000]) {
           const [key, nonce, extra] = [crypto.randomBytes(keyLength), crypto.randomBytes(12), crypto.randomBytes(5)];
@@ -71,23 +71,27 @@ export function cryptoContract(subject: Subject): void {
       }
     });
 
-    claim(subject, "a changed bit, other extra bytes, another key or too few bytes do not open, and do not throw", async () => {
-      for (const keyLength of [16, 24, 32]) {
-        const [key, nonce, extra] = [crypto.randomBytes(keyLength), crypto.randomBytes(12), utf8("extra")];
-        const sealed = crypto.seal(key, nonce, pattern(40), extra);
-        for (let at = 0; at < sealed.length; at++) {
-          const broken = sealed.slice();
-          broken[at]! ^= 1;
-          assert.equal(crypto.open(key, nonce, broken, extra), undefined);
+    claim(
+      subject,
+      "Crypto.open returns undefined for altered or short ciphertext, or a wrong key or associated data",
+      async () => {
+        for (const keyLength of [16, 24, 32]) {
+          const [key, nonce, extra] = [crypto.randomBytes(keyLength), crypto.randomBytes(12), utf8("extra")];
+          const sealed = crypto.seal(key, nonce, pattern(40), extra);
+          for (let at = 0; at < sealed.length; at++) {
+            const broken = sealed.slice();
+            broken[at]! ^= 1;
+            assert.equal(crypto.open(key, nonce, broken, extra), undefined);
+          }
+          assert.equal(crypto.open(key, nonce, sealed, utf8("other")), undefined);
+          assert.equal(crypto.open(crypto.randomBytes(keyLength), nonce, sealed, extra), undefined);
+          for (const length of [0, 1, 15, 16]) assert.equal(crypto.open(key, nonce, sealed.slice(0, length), extra), undefined);
+          assert.equal(crypto.open(key, utf8("short"), sealed, extra), undefined);
         }
-        assert.equal(crypto.open(key, nonce, sealed, utf8("other")), undefined);
-        assert.equal(crypto.open(crypto.randomBytes(keyLength), nonce, sealed, extra), undefined);
-        for (const length of [0, 1, 15, 16]) assert.equal(crypto.open(key, nonce, sealed.slice(0, length), extra), undefined);
-        assert.equal(crypto.open(key, utf8("short"), sealed, extra), undefined);
-      }
-    });
+      },
+    );
 
-    claim(subject, "random bytes have their length and do not repeat; results are plain Uint8Arrays", async () => {
+    claim(subject, "Crypto.randomBytes does not repeat, and Crypto returns plain Uint8Arrays", async () => {
       assert.equal(crypto.randomBytes(0).length, 0);
       assert.notDeepEqual(crypto.randomBytes(32), crypto.randomBytes(32));
       for (const bytes of [crypto.randomBytes(8), crypto.md5(utf8("")), crypto.sha256().digest()])

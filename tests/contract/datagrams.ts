@@ -10,7 +10,7 @@ export function datagramsContract(subject: Subject<"datagrams">): void {
   const at = { host: subject.address, port: 0 };
 
   describe(`datagrams of ${subject.name}`, () => {
-    claim(subject, "port 0 picks a free port, and what is sent there arrives with its sender", async () => {
+    claim(subject, "a UDP socket bound to port 0 gets a free port and receives datagrams with the sender's address", async () => {
       const arrived = deferred<{ payload: string; from: Packet["from"]; receivedAt: number; shownAt: number }>();
       const receiver = await datagrams.bind(at, ({ payload, from, receivedAt }) =>
         arrived.resolve({ payload: text(payload), from, receivedAt, shownAt: clock.monotonic() }),
@@ -26,7 +26,7 @@ export function datagramsContract(subject: Subject<"datagrams">): void {
       await Promise.all([receiver.close(), sender.close()]);
     });
 
-    claim(subject, "a datagram of 60,000 bytes and one of none arrive whole", async () => {
+    claim(subject, "a UDP socket receives an empty datagram and one of 60,000 bytes intact", async () => {
       const sizes: number[] = [];
       const both = deferred<void>();
       const receiver = await datagrams.bind(at, ({ payload }) => {
@@ -41,7 +41,7 @@ export function datagramsContract(subject: Subject<"datagrams">): void {
       await receiver.close();
     });
 
-    claim(subject, "a taken port is refused with address-in-use", async () => {
+    claim(subject, "Datagrams.bind rejects a port in use with address-in-use", async () => {
       const first = await datagrams.bind({ ...at, port: await subject.port() }, () => {});
       const error = await rejection(datagrams.bind(first.local, () => {}));
       assert.equal(error.code, "address-in-use");
@@ -50,7 +50,7 @@ export function datagramsContract(subject: Subject<"datagrams">): void {
       await (await datagrams.bind(first.local, () => {})).close();
     });
 
-    claim(subject, "a datagram to a port where nobody listens does not cost the next one, to another", async () => {
+    claim(subject, "a UDP socket does not lose the next datagram after sending to a closed port", async () => {
       const all = deferred<void>();
       let arrived = 0;
       const receiver = await datagrams.bind(at, () => {
@@ -69,7 +69,7 @@ export function datagramsContract(subject: Subject<"datagrams">): void {
       await Promise.all([receiver.close(), sender.close()]);
     });
 
-    claim(subject, "a server's answers arrive, although others of the same turn cannot", async () => {
+    claim(subject, "a UDP server delivers its responses although others in the same batch are undeliverable", async () => {
       const all = deferred<void>();
       const arrived = new Set<string>();
       const receiver = await datagrams.bind(at, ({ payload }) => {
@@ -87,7 +87,7 @@ export function datagramsContract(subject: Subject<"datagrams">): void {
       await Promise.all([receiver.close(), server.close()]);
     });
 
-    claim(subject, "a server answers each question of a burst to its asker, also twice or later", async () => {
+    claim(subject, "a batching UDP server sends immediate, repeated and delayed responses to the right client", async () => {
       const server = await datagrams.bind(
         at,
         ({ from, payload }) => {
@@ -114,7 +114,7 @@ export function datagramsContract(subject: Subject<"datagrams">): void {
       await server.close();
     });
 
-    claim(subject, "sending never throws: to nobody, to nonsense, too much, or after the close", async () => {
+    claim(subject, "UDP send never throws for a closed or invalid port, an oversized payload or a closed socket", async () => {
       const socket = await datagrams.bind(at, () => {});
       const nobody = await datagrams.bind(at, () => {});
       await nobody.close();
@@ -132,10 +132,10 @@ export function datagramsContract(subject: Subject<"datagrams">): void {
 /** For hosts whose sockets can ask a question of their own. */
 export function askingContract(subject: Subject<"datagrams">): void {
   const { datagrams } = subject.runtime;
-  describe(`questions by datagram on ${subject.name}`, () => {
+  describe(`UDP requests on ${subject.name}`, () => {
     const { ask } = datagrams;
     assert.ok(ask !== undefined);
-    claim(subject, "a question gets the first answer, also from a host that is given by name", async () => {
+    claim(subject, "a UDP request to a host name returns the response", async () => {
       const server = await datagrams.bind({ host: subject.address, port: 0 }, ({ from, payload }) =>
         server.send(from, utf8(`${text(payload)}!`)),
       );
@@ -144,7 +144,7 @@ export function askingContract(subject: Subject<"datagrams">): void {
       await server.close();
     });
 
-    claim(subject, "a question without an answer ends with its time, or when it is cancelled", async () => {
+    claim(subject, "a UDP request without a response ends at its timeout or when it is cancelled", async () => {
       const silent = await datagrams.bind({ host: subject.address, port: 0 }, () => {});
       assert.equal(await ask(silent.local, utf8("well?"), { timeout: 5 }), undefined);
       const cancel = new CancelSource();
@@ -165,8 +165,8 @@ export function askingContract(subject: Subject<"datagrams">): void {
       await socket.close();
       return socket.local;
     };
-    if (subject.hearsRefusals === true) claim(subject, "a question to a port where nobody listens is refused", refused);
-    else claim(subject, "a question to a port where nobody listens ends with its time", unheard);
+    if (subject.hearsRefusals === true) claim(subject, "a UDP request to a closed port rejects with connection-refused", refused);
+    else claim(subject, "a UDP request to a closed port times out on a runtime that does not report ICMP errors", unheard);
   });
 }
 
@@ -174,7 +174,7 @@ export function askingContract(subject: Subject<"datagrams">): void {
 export function bothFamiliesContract(subject: Subject<"datagrams">): void {
   const { datagrams } = subject.runtime;
   describe(`datagrams of ${subject.name} over IPv6 and IPv4`, () => {
-    claim(subject, "a socket bound to :: serves IPv4 as well, and calls its addresses what they are", async () => {
+    claim(subject, "a UDP socket bound to :: also serves IPv4 and reports unmapped IPv4 addresses", async () => {
       const heard = deferred<Packet["from"]>();
       const answered = deferred<Packet["from"]>();
       const both = await datagrams.bind({ host: "::", port: 0 }, ({ from }) => heard.resolve(from));
@@ -186,7 +186,7 @@ export function bothFamiliesContract(subject: Subject<"datagrams">): void {
       await Promise.all([both.close(), old.close()]);
     });
 
-    claim(subject, "a server at all addresses answers from the one that was asked", async () => {
+    claim(subject, "a UDP server bound to all addresses responds from the address that received the request", async () => {
       const addresses = (subject.runtime.host?.interfaces() ?? []).filter(({ address }) => !/^fe80/i.test(address));
       assert.ok(addresses.length > 0);
       for (const any of ["0.0.0.0", "::"]) {
@@ -222,7 +222,7 @@ export function multicastContract(subject: Subject<"datagrams" | "host">): void 
       .interfaces()
       .filter((via) => (via.internal ? via.family === 4 : via.hasDefaultRoute && via.flags.includes("multicast")));
     for (const via of usable)
-      claim(subject, `all members on ${via.name} (${via.address}) share a port, and hear one of them`, async () => {
+      claim(subject, `multicast members on ${via.name} (${via.address}) share a port and all receive a datagram`, async () => {
         const group = { host: via.family === 4 ? "239.255.83.1" : "ff12::8301", port: await subject.port() };
         const heard = [deferred<Packet["from"]>(), deferred<Packet["from"]>()];
         const members = await Promise.all(heard.map(({ resolve }) => joinGroup(group, via, ({ from }) => resolve(from))));
@@ -234,7 +234,7 @@ export function multicastContract(subject: Subject<"datagrams" | "host">): void 
         await Promise.all(members.map((member) => member.close()));
       });
 
-    claim(subject, "an interface that does not exist is refused, and the port stays free", async () => {
+    claim(subject, "multicast joinGroup rejects an unknown interface and leaves the port free", async () => {
       const port = await subject.port();
       const error = await rejection(
         joinGroup({ host: "239.255.83.1", port }, { name: "none", address: "203.0.113.9" }, () => {}),

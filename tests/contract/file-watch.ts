@@ -63,7 +63,7 @@ export function fileWatchContract(subject: Subject<"fileWatch">, files: WatchedF
   };
 
   describe(`file watch of ${subject.name}`, () => {
-    claim(subject, "each kind of change is told once, and what does not change is not", async () => {
+    claim(subject, "FileWatch reports written, replaced, created and removed files, but not an unchanged one", async () => {
       let count = 0;
       const still = `${folder}/still`;
       files.write(still, "x");
@@ -106,6 +106,6 @@ export function fileWatchContract(subject: Subject<"fileWatch">, files: WatchedF
       file.end();
     };
     if (link !== undefined)
-      claim(subject, "a link on the way that leads elsewhere is a change, as in Kubernetes' config maps", () => linkClaim(link));
+      claim(subject, "FileWatch reports a retargeted symlink in the path, as in a Kubernetes ConfigMap", () => linkClaim(link));
   });
 }

@@ -8,7 +8,7 @@ export function hostContract(subject: Subject<"host">, folder: string): void {
   const path = (name: string): string => `${folder}/${name}`;
 
   describe(`host of ${subject.name}`, () => {
-    claim(subject, "the machine has a name, an internal IPv4 interface, memory and a process id", async () => {
+    claim(subject, "Host reports the host name, process ID, loopback interface, memory and environment", async () => {
       assert.ok(host.hostname().length > 0 && host.pid > 0);
       assert.ok(host.interfaces().some(({ address, family, internal }) => address === "127.0.0.1" && family === 4 && internal));
       const { residentBytes, heapUsedBytes, heapTotalBytes } = host.memory();
@@ -18,7 +18,7 @@ export function hostContract(subject: Subject<"host">, folder: string): void {
       assert.equal(host.env["PATH"], process.env["PATH"]);
     });
 
-    claim(subject, "a directory where there can be none is refused, instead of being tried forever", async () => {
+    claim(subject, "Host.makeDirectory rejects an impossible path instead of retrying forever", async () => {
       await host.writeFile(path("plain"), utf8("a file"));
       await assert.rejects(host.makeDirectory(path("plain")), /file exists/);
       await assert.rejects(host.makeDirectory(path("plain/below/it")), /not a directory/);
@@ -26,7 +26,7 @@ export function hostContract(subject: Subject<"host">, folder: string): void {
       if (host.platform === "linux") await assert.rejects(host.makeDirectory("/proc/none/below"), /no such file or directory/);
     });
 
-    claim(subject, "a file written is read, appended to, measured, listed and removed", async () => {
+    claim(subject, "Host writes, reads, appends to, stats, lists, renames and removes files", async () => {
       await host.makeDirectory(path("deep/er"));
       await host.makeDirectory(path("deep/er"));
       await host.writeFile(path("deep/b"), pattern(1000), 0o600);
@@ -46,7 +46,7 @@ export function hostContract(subject: Subject<"host">, folder: string): void {
       assert.deepEqual(await host.readDirectory(path("deep")), ["est"]);
     });
 
-    claim(subject, "a file is created only under a free name, and never through a link", async () => {
+    claim(subject, "Host.createFile rejects an existing name and never follows a symlink", async () => {
       await host.createFile(path("secret"), utf8("first"), 0o600);
       symlinkSync(path("target"), path("link"));
       for (const name of ["secret", "link"])
@@ -61,7 +61,7 @@ export function hostContract(subject: Subject<"host">, folder: string): void {
       ]);
     });
 
-    claim(subject, "what is missing or no file is refused in Go's words", async () => {
+    claim(subject, "Host file operations fail with Go's error messages for a missing path or a directory", async () => {
       const missing = await rejection(host.readFile(path("nope.json")));
       assert.equal(missing.message, `open ${path("nope.json")}: no such file or directory`);
       assert.equal(missing.code, "not-found");
@@ -73,7 +73,7 @@ export function hostContract(subject: Subject<"host">, folder: string): void {
       assert.equal((await rejection(host.removeFile(path("nope")))).message, `remove ${path("nope")}: no such file or directory`);
     });
 
-    claim(subject, "a signal reaches its receiver until cancelled", async () => {
+    claim(subject, "Host.onSignal calls its listener until it is cancelled", async () => {
       const controller = new AbortController();
       const received = deferred<void>();
       // Waiting for a signal does not keep a process alive, but a timer does.
@@ -98,7 +98,7 @@ export function hostContract(subject: Subject<"host">, folder: string): void {
       assert.equal(count, 1);
     });
 
-    claim(subject, "it measures the machine on Linux, and says so elsewhere", async () => {
+    claim(subject, "Host.report returns memory, CPU and disk figures on Linux, and not-supported elsewhere", async () => {
       if (host.platform !== "linux") {
         assert.equal((await rejection(Promise.resolve(host.report?.()))).code, "not-supported");
         return;

@@ -42,7 +42,7 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
   const ok = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";
 
   describe(`http client of ${subject.name}`, () => {
-    claim(subject, "a request carries method, path, host, headers and body", () =>
+    claim(subject, "HttpClient sends the method, path, Host, headers and body", () =>
       scripted([ok], async ({ url, asked }) => {
         const headers = { "X-One": "1", Many: ["a", "b"] };
         const response = await httpClient.request({ method: "PUT", url: `${url}/v1/kv/a?flags=1`, headers, body: utf8("value") });
@@ -57,7 +57,7 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
       }),
     );
 
-    claim(subject, "an own Host header wins, and names are in lower case in the answer", () =>
+    claim(subject, "HttpClient sends a custom Host header, and lower-cases and joins response headers", () =>
       scripted(
         ["HTTP/1.1 404 Nothing Here\r\nX-Consul-Index:  7 \r\nX-Consul-Index: 8\r\nContent-Length: 0\r\n\r\n"],
         async ({ url, asked }) => {
@@ -71,7 +71,7 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
       ),
     );
 
-    claim(subject, "bodies are read by chunks, to the end of the connection, or not at all", () =>
+    claim(subject, "HttpClient reads chunked, empty and close-delimited bodies, and skips 100 Continue", () =>
       scripted(
         [
           "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n2;x=y\r\nde\r\n0\r\nTrailer: x\r\n\r\n",
@@ -89,7 +89,7 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
       ),
     );
 
-    claim(subject, "a connection is used again, unless it is asked not to be", () =>
+    claim(subject, "HttpClient reuses a connection unless closeAfter is set", () =>
       scripted([ok, ok, ok], async ({ url, connections, asked }) => {
         await get(url);
         await get(url, { closeAfter: true });
@@ -100,7 +100,7 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
       }),
     );
 
-    claim(subject, "a kept connection that the server closed is replaced without anyone noticing", () =>
+    claim(subject, "HttpClient transparently replaces a keep-alive connection that the server closed", () =>
       scripted([`${ok}[end]`, ok], async ({ url, connections }) => {
         await get(url);
         assert.equal(text((await get(url)).body), "ok");
@@ -108,14 +108,14 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
       }),
     );
 
-    claim(subject, "an answer to HEAD has no body, whatever its length says", () =>
+    claim(subject, "HttpClient reads no body for HEAD, regardless of Content-Length", () =>
       scripted(["HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n", ok], async ({ url }) => {
         assert.equal((await get(url, { method: "HEAD" })).body.length, 0);
         assert.equal(text((await get(url)).body), "ok");
       }),
     );
 
-    claim(subject, "a body beyond the bound is cut and says so", () =>
+    claim(subject, "HttpClient cuts a body at responseBytesMax and marks it as truncated", () =>
       scripted(["HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\n0123456789", ok, ok], async ({ url }) => {
         const cut = await get(url, { responseBytesMax: 4 });
         assert.deepEqual([text(cut.body), cut.truncated], ["0123", true]);
@@ -124,7 +124,7 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
       }),
     );
 
-    claim(subject, "redirects are answers by default, and followed to a bound on request", async () => {
+    claim(subject, "HttpClient returns redirects by default, and follows up to redirectsMax of them", async () => {
       const to = (status: number, location: string): string =>
         `HTTP/1.1 ${status} Moved\r\nLocation: ${location}\r\nContent-Length: 0\r\n\r\n`;
       await scripted([to(301, "/b")], async ({ url }) => assert.equal((await get(url)).status, 301));
@@ -141,7 +141,7 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
       });
     });
 
-    claim(subject, "as in Go, only a relative redirect keeps the URL's password and a given Host", async () => {
+    claim(subject, "HttpClient keeps URL credentials and a custom Host only on a relative redirect, as Go does", async () => {
       const to = (location: string): string => `HTTP/1.1 302 Found\r\nLocation: ${location}\r\nContent-Length: 0\r\n\r\n`;
       const answers = [to("/é"), "", ok];
       await scripted(answers, async ({ url, asked }) => {
@@ -158,7 +158,7 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
       });
     });
 
-    claim(subject, "nobody listening is connection-refused, in Go's words", async () => {
+    claim(subject, "HttpClient rejects with connection-refused and Go's message for a closed port", async () => {
       const listener = await streams.listen({ host: subject.address, port: await subject.port() }, () => {});
       await listener.close();
       const { host, port } = listener.local;
@@ -170,7 +170,7 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
       );
     });
 
-    claim(subject, "no answer in time is a timeout, in Go's words, and the connection is closed", async () => {
+    claim(subject, "HttpClient times out with Go's message and closes the connection when no response arrives", async () => {
       const closed = deferred<void>();
       let reached = false;
       const listener = await streams.listen({ host: subject.address, port: 0 }, (stream) => {
@@ -191,7 +191,7 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
       await listener.close();
     });
 
-    claim(subject, "a cancelled request rejects with cancelled", () =>
+    claim(subject, "HttpClient rejects an aborted request with the code cancelled", () =>
       scripted([], async ({ url }) => {
         const controller = new AbortController();
         const asking = rejection(httpClient.request({ method: "PUT", url, cancel: controller.signal }));
@@ -202,7 +202,7 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
       }),
     );
 
-    claim(subject, "a connection closed before or within the answer is connection-closed", async () => {
+    claim(subject, "HttpClient reports EOF when the connection closes before or during the response", async () => {
       await scripted(["[end]"], async ({ url }) => {
         const error = await rejection(get(url));
         assert.deepEqual([error.code, error.message], ["connection-closed", `Get "${url}": EOF`]);
@@ -212,7 +212,7 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
       });
     });
 
-    claim(subject, "an answer that is no HTTP, or smuggles, is refused", async () => {
+    claim(subject, "HttpClient rejects non-HTTP, malformed and ambiguously framed responses", async () => {
       for (const answer of [
         "SSH-2.0-OpenSSH_9.2\r\n",
         "HTTP/1.1 200 OK\r\nno colon\r\n\r\n",
@@ -228,18 +228,18 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
       }
     });
 
-    claim(subject, "status lines are read as generously as Go reads them", async () => {
+    claim(subject, "HttpClient parses status lines as leniently as Go does", async () => {
       for (const line of ["HTTP/1.1 200", "HTTP/1.1 200 ", "HTTP/1.0  200 Fine", "HTTP/2.0 200 OK"])
         await scripted([`${line}\nContent-Length: 2\n\nok`], async ({ url }) => assert.equal((await get(url)).status, 200, line));
     });
 
-    claim(subject, "headers of a megabyte are read", () =>
+    claim(subject, "HttpClient accepts a megabyte of response headers", () =>
       scripted([`HTTP/1.1 200 OK\r\n${`X-Many: ${"x".repeat(1000)}\r\n`.repeat(1000)}\r\n[end]`], async ({ url }) =>
         assert.equal((await get(url)).status, 200),
       ),
     );
 
-    claim(subject, "where the head is enough, a body may break off, break the rules, or never end", async () => {
+    claim(subject, "HttpClient with bodyMayBreakOff returns an incomplete, malformed or endless body as truncated", async () => {
       const head = "HTTP/1.1 200 OK\r\n";
       for (const [answer, body] of [
         [`${head}Content-Length: 5\r\n\r\nab[end]`, "ab"],
@@ -260,7 +260,7 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
       });
     });
 
-    claim(subject, "a password and a token in a URL are sent, but not shown in errors", async () => {
+    claim(subject, "HttpClient sends a URL's password and token, but redacts them in errors", async () => {
       await scripted(["[end]"], async ({ url, asked }) => {
         const error = await rejection(get(`${url.replace("//", "//me:secret@")}?token=secret&a=1`));
         assert.match(asked[0] ?? "", /token=secret/);
@@ -269,7 +269,7 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
       });
     });
 
-    claim(subject, "who receives a body in pieces gets them as they come, and all of them before the answer", () =>
+    claim(subject, "HttpClient passes the whole body to the receive callback before it resolves", () =>
       scripted(["HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nlog \r\n5\r\nlines\r\n0\r\n\r\n"], async ({ url }) => {
         const pieces: string[] = [];
         const response = await get(url, { receive: (piece) => pieces.push(text(piece)) });
@@ -277,7 +277,7 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
       }),
     );
 
-    claim(subject, "a refusal is an answer, and comes whole to who would have received pieces", () =>
+    claim(subject, "HttpClient returns the body of an error response instead of streaming it to the receive callback", () =>
       scripted(["HTTP/1.1 400 Bad Request\r\nContent-Length: 2\r\n\r\nno"], async ({ url }) => {
         const pieces: string[] = [];
         const response = await get(url, { receive: (piece) => pieces.push(text(piece)) });
@@ -285,14 +285,14 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
       }),
     );
 
-    claim(subject, "a long refusal is cut for a caller that would have received pieces", () =>
+    claim(subject, "HttpClient truncates an error response to a streaming request at 64 KiB", () =>
       scripted([`HTTP/1.1 500 Error\r\nContent-Length: 9999999\r\n\r\n${"x".repeat(70_000)}[end]`], async ({ url }) => {
         const response = await get(url, { receive: () => {} });
         assert.deepEqual([response.body.length, response.truncated], [65_536, true]);
       }),
     );
 
-    claim(subject, "who receives pieces may cancel between two of them", () =>
+    claim(subject, "HttpClient can be cancelled from the receive callback in the middle of a body", () =>
       scripted(["HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nlog \r\n"], async ({ url }) => {
         const stop = new AbortController();
         const error = await rejection(get(url, { cancel: stop.signal, receive: () => stop.abort() }));
@@ -300,7 +300,7 @@ export function httpClientContract(subject: Subject<"streams" | "httpClient">): 
       }),
     );
 
-    claim(subject, "a request that could not be written safely is refused", async () => {
+    claim(subject, "HttpClient rejects an invalid URL, method or header with bad-request", async () => {
       for (const request of [
         { method: "GET", url: "ftp://x/" },
         { method: "GET", url: "nonsense" },

@@ -88,25 +88,18 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
   const last = "Connection: close\r\n\r\n";
 
   describe(`http server of ${subject.name}`, () => {
-    claim(
-      subject,
-      "a direct answer has its own headers, then Date, then Content-Length, and nothing about the connection it keeps",
-      () =>
-        withServer(async (listener) => {
-          const said = await say(
-            listener,
-            "GET /v1/kv/a?raw HTTP/1.1\r\nHost: x\r\n\r\n",
-            `GET /b HTTP/1.1\r\nHost: x\r\n${last}`,
-          );
-          assert.equal(
-            said,
-            "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nDate: D\r\nContent-Length: 19\r\n\r\nGET /v1/kv/a?raw - " +
-              "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nDate: D\r\nContent-Length: 9\r\nConnection: close\r\n\r\nGET /b - ",
-          );
-        }),
+    claim(subject, "HttpServer writes the handler's headers, then Date and Content-Length, and no keep-alive header", () =>
+      withServer(async (listener) => {
+        const said = await say(listener, "GET /v1/kv/a?raw HTTP/1.1\r\nHost: x\r\n\r\n", `GET /b HTTP/1.1\r\nHost: x\r\n${last}`);
+        assert.equal(
+          said,
+          "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nDate: D\r\nContent-Length: 19\r\n\r\nGET /v1/kv/a?raw - " +
+            "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nDate: D\r\nContent-Length: 9\r\nConnection: close\r\n\r\nGET /b - ",
+        );
+      }),
     );
 
-    claim(subject, "a direct stream is sent in chunks, and the connection goes on after it", () =>
+    claim(subject, "HttpServer sends a direct handler's stream chunked and keeps the connection open", () =>
       withServer(async (listener) => {
         const said = await say(
           listener,
@@ -118,7 +111,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       }),
     );
 
-    claim(subject, "the target reaches direct exactly as sent", () =>
+    claim(subject, "HttpServer passes the request target to the direct handler unmodified", () =>
       withServer(async (listener) => {
         for (const target of ["/v1/kv/a%2Fb//c/../d?x=%zz&y=a+b", "/%00", "//", "/?"]) {
           assert.match(
@@ -129,7 +122,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       }),
     );
 
-    claim(subject, "headers are found by their names in any case", () =>
+    claim(subject, "HttpServer looks up request headers case-insensitively", () =>
       withServer(async (listener) => {
         assert.match(
           await say(listener, `GET /a HTTP/1.1\r\nHost: x\r\nX-CONSUL-token:  secret \r\n${last}`),
@@ -138,7 +131,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       }),
     );
 
-    claim(subject, "fetch is asked what direct declines, on the same connection before and after", () =>
+    claim(subject, "HttpServer passes requests that the direct handler declines to fetch, on the same connection", () =>
       withServer(async (listener) => {
         const said = await say(
           listener,
@@ -156,7 +149,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       }),
     );
 
-    claim(subject, "a body is read whole, however it is cut, and by chunks", () =>
+    claim(subject, "HttpServer reads fragmented, chunked and large request bodies completely", () =>
       withServer(async (listener) => {
         const body = "01234567890123456789";
         const head = "PUT /a HTTP/1.1\r\nHost: x\r\n";
@@ -178,7 +171,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       }),
     );
 
-    claim(subject, "a body beyond the reader's bound rejects with too-large", async () => {
+    claim(subject, "HttpServer's request.body() rejects with too-large beyond the given limit", async () => {
       const refused = deferred<string>();
       await withServer(
         async (listener) => {
@@ -199,7 +192,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       );
     });
 
-    claim(subject, "what the bodies of a client held is free again when they are answered", async () => {
+    claim(subject, "HttpServer releases a client's memory quota for request bodies after each response", async () => {
       // Together they are more than a client may have at one time.
       const [count, length] = [10, 15_000_000];
       const direct = (request: DirectRequest): Promise<DirectResponse> =>
@@ -220,7 +213,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       );
     });
 
-    claim(subject, "100-continue is answered before the body is sent", () =>
+    claim(subject, "HttpServer sends 100 Continue before the client sends the body", () =>
       withServer(async (listener) => {
         const stream = await dial(listener);
         stream.write(utf8(`PUT /a HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 2\r\n${last}`));
@@ -230,7 +223,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       }),
     );
 
-    claim(subject, "pipelined requests are answered in order, slow ones before fast ones", async () => {
+    claim(subject, "HttpServer responds to pipelined requests in order, even if the first is slow", async () => {
       const slow = deferred<void>();
       await withServer(
         async (listener) => {
@@ -251,7 +244,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       );
     });
 
-    claim(subject, "a client that closes its side gets the answers to all that it has asked", () =>
+    claim(subject, "HttpServer responds to all pipelined requests after the client half-closes", () =>
       withServer(async (listener) => {
         const stream = await dial(listener);
         stream.write(utf8("GET /a HTTP/1.1\r\nHost: x\r\n\r\n".repeat(2000)));
@@ -260,7 +253,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       }),
     );
 
-    claim(subject, "HEAD has the length and no body; 204 has neither", () =>
+    claim(subject, "HttpServer sends Content-Length but no body for HEAD, and neither for 204", () =>
       withServer(async (listener) => {
         assert.equal(
           await say(listener, `HEAD /a HTTP/1.1\r\nHost: x\r\n${last}`),
@@ -273,7 +266,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       }),
     );
 
-    claim(subject, "a large answer arrives whole, also when the client reads late", () =>
+    claim(subject, "HttpServer sends pipelined 3 MB responses completely", () =>
       withServer(async (listener) => {
         const stream = await dial(listener);
         stream.write(utf8("GET /large HTTP/1.1\r\nHost: x\r\n\r\n".repeat(3) + `GET /end HTTP/1.1\r\nHost: x\r\n${last}`));
@@ -283,7 +276,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       }),
     );
 
-    claim(subject, "a body whose end is not known is sent in chunks as it comes", () =>
+    claim(subject, "HttpServer sends a streamed fetch response with chunked encoding", () =>
       withServer(async (listener) => {
         const said = await say(listener, `GET /fetch/stream HTTP/1.1\r\nHost: x\r\n${last}`);
         assert.match(said, /transfer-encoding: chunked/i);
@@ -291,7 +284,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       }),
     );
 
-    claim(subject, "a large request sent behind one whose answer comes in pieces is read", () =>
+    claim(subject, "HttpServer reads a large request that is pipelined behind a streamed response", () =>
       withServer(
         async (listener) => {
           const body = "b".repeat(500_000);
@@ -317,7 +310,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       ),
     );
 
-    claim(subject, "the client going away cancels its request at once, here and in fetch", async () => {
+    claim(subject, "HttpServer cancels a direct or fetch handler when its client disconnects", async () => {
       for (const path of ["/wait", "/fetch/wait"]) {
         const begun = deferred<void>();
         const cancelled = deferred<void>();
@@ -346,7 +339,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       }
     });
 
-    claim(subject, "a client that ends its side after the request still gets its answer", () =>
+    claim(subject, "HttpServer responds to a single request after the client half-closes", () =>
       withServer(async (listener) => {
         const stream = await dial(listener);
         stream.write(utf8("GET /a HTTP/1.1\r\nHost: x\r\n\r\n"));
@@ -355,7 +348,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       }),
     );
 
-    claim(subject, "a handler's mistake is a 500, and the next request is served", () =>
+    claim(subject, "HttpServer returns 500 when a handler throws or sets an invalid header, and serves the next request", () =>
       withServer(async (listener) => {
         for (const path of ["/throw", "/reject", "/split"]) {
           const said = await say(listener, `GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`, `GET /a HTTP/1.1\r\nHost: x\r\n${last}`);
@@ -365,7 +358,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       }),
     );
 
-    claim(subject, "what is malformed is refused as Go refuses it, and the connection closed", () =>
+    claim(subject, "HttpServer rejects a malformed request with Go's 400 response and closes the connection", () =>
       withServer(async (listener) => {
         const refused =
           "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n400 Bad Request";
@@ -383,7 +376,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       }),
     );
 
-    claim(subject, "whatever is sent, the server goes on serving", () =>
+    claim(subject, "HttpServer keeps serving after random request fragments", () =>
       withServer(
         async (listener) => {
           const tokens = [
@@ -427,7 +420,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
     );
 
     for (const [part, cases] of Object.entries(requests)) {
-      claim(subject, `each request has one reading, or none: ${part}`, () =>
+      claim(subject, `HttpServer parses a request unambiguously or rejects it: ${part}`, () =>
         withServer(async (listener) => {
           const byFetch = cases.map(([outcome, bytes]) => [outcome, bytes.replace("/a ", "/fetch ")] as const);
           for (const [outcome, bytes] of [...cases, ...byFetch]) {
@@ -445,38 +438,42 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       );
     }
 
-    claim(subject, "of the requests that a client sends ahead, one begins at a time, whatever came before", async () => {
-      const front = [
-        "GET /1 HTTP/1.1\r\nHost: x\r\nConnection: keep-alive, x\r\n\r\n",
-        "PUT /2 HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n1\r\nx\r\n0\r\n\r\n",
-        "GET /3 HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n",
-        "PUT /4 HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\nx",
-        "GET /fetch HTTP/1.1\r\nHost: x\r\n\r\n",
-        "GET http://x/5 HTTP/1.0\r\nConnection: keep-alive\r\n\r\n",
-      ];
-      let begun = 0;
-      const first = deferred<void>();
-      await withServer(
-        async (listener) => {
-          const stream = await dial(listener);
-          stream.write(utf8(front.join("") + "GET /wait HTTP/1.1\r\nHost: x\r\n\r\n".repeat(1000)));
-          await first.promise;
-          for (let round = 0; round < 5; round++) await say(listener, `GET /a HTTP/1.1\r\nHost: x\r\n${last}`);
-          assert.equal(begun, 1);
-          stream.abort(new Error("done"));
-        },
-        {
-          direct: (request) => {
-            if (request.target !== "/wait") return echo(request);
-            begun++;
-            first.resolve();
-            return new Promise(() => {});
+    claim(
+      subject,
+      "HttpServer handles one pipelined request at a time, also after chunked, Upgrade or Expect requests",
+      async () => {
+        const front = [
+          "GET /1 HTTP/1.1\r\nHost: x\r\nConnection: keep-alive, x\r\n\r\n",
+          "PUT /2 HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n1\r\nx\r\n0\r\n\r\n",
+          "GET /3 HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n",
+          "PUT /4 HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\nx",
+          "GET /fetch HTTP/1.1\r\nHost: x\r\n\r\n",
+          "GET http://x/5 HTTP/1.0\r\nConnection: keep-alive\r\n\r\n",
+        ];
+        let begun = 0;
+        const first = deferred<void>();
+        await withServer(
+          async (listener) => {
+            const stream = await dial(listener);
+            stream.write(utf8(front.join("") + "GET /wait HTTP/1.1\r\nHost: x\r\n\r\n".repeat(1000)));
+            await first.promise;
+            for (let round = 0; round < 5; round++) await say(listener, `GET /a HTTP/1.1\r\nHost: x\r\n${last}`);
+            assert.equal(begun, 1);
+            stream.abort(new Error("done"));
           },
-        },
-      );
-    });
+          {
+            direct: (request) => {
+              if (request.target !== "/wait") return echo(request);
+              begun++;
+              first.resolve();
+              return new Promise(() => {});
+            },
+          },
+        );
+      },
+    );
 
-    claim(subject, "a client whose request is being answered cannot send without end", async () => {
+    claim(subject, "HttpServer applies backpressure to a client that keeps sending while its request is pending", async () => {
       const begun = deferred<void>();
       await withServer(
         async (listener) => {
@@ -507,7 +504,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       );
     });
 
-    claim(subject, "a request without a Host is refused", () =>
+    claim(subject, "HttpServer rejects an HTTP/1.1 request without a Host header", () =>
       withServer(async (listener) => {
         assert.match(
           await say(listener, "GET / HTTP/1.1\r\nAccept: */*\r\n\r\n"),
@@ -516,7 +513,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       }),
     );
 
-    claim(subject, "two Hosts, a malformed one, or another version of HTTP are refused in Go's words", () =>
+    claim(subject, "HttpServer rejects a duplicate or malformed Host and an unsupported version with Go's messages", () =>
       withServer(async (listener) => {
         const refusal = async (request: string): Promise<string> => (await say(listener, request)).split("\r\n\r\n")[1] as string;
         const two = "GET /a HTTP/1.1\r\nHost: x\r\nHost: y\r\n\r\n";
@@ -526,14 +523,14 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       }),
     );
 
-    claim(subject, "a target with scheme and host means its path; OPTIONS * is answered", () =>
+    claim(subject, "HttpServer accepts an absolute-form target and OPTIONS *", () =>
       withServer(async (listener) => {
         assert.match(await say(listener, `GET http://x/a HTTP/1.1\r\nHost: x\r\n${last}`), /GET \/a - $/);
         assert.match(await say(listener, `OPTIONS * HTTP/1.1\r\nHost: x\r\n${last}`), /^HTTP\/1\.1 200 OK\r\n/);
       }),
     );
 
-    claim(subject, "headers beyond the limit are refused with 431, below it they are read", () =>
+    claim(subject, "HttpServer returns 431 only for headers beyond headerBytesMax", () =>
       withServer(async (listener) => {
         const padded = (length: number): string => `GET /a HTTP/1.1\r\nHost: x\r\nX-Pad: ${"p".repeat(length)}\r\n${last}`;
         assert.match(await say(listener, padded(20_000)), /GET \/a - $/);
@@ -544,42 +541,38 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       }),
     );
 
-    claim(subject, "an HTTP/1.0 client is answered and its connection closed", () =>
+    claim(subject, "HttpServer responds to an HTTP/1.0 request and closes the connection", () =>
       withServer(async (listener) => {
         assert.match(await say(listener, "GET /a HTTP/1.0\r\n\r\n"), /^HTTP\/1\.0 200 OK\r\n[\s\S]*GET \/a - $/);
       }),
     );
 
-    claim(
-      subject,
-      "connections of one address beyond the limit get 429 at once, until one ends; the limit may change",
-      async () => {
-        let limit = 2;
-        await withServer(
-          async (listener) => {
-            const ask = async (stream: ByteStream): Promise<string> => {
-              stream.write(utf8("GET /a HTTP/1.1\r\nHost: x\r\n\r\n"));
-              return text((await stream.read().catch(() => undefined)) ?? utf8("closed"));
-            };
-            const [first, second] = [await dial(listener), await dial(listener)];
-            assert.match(await ask(first), /200 OK/);
-            assert.match(await ask(second), /200 OK/);
-            const refused = text(await readAll(await dial(listener)));
-            assert.match(refused, /^HTTP\/1\.1 429 Too Many Requests\r\n[\s\S]*\r\n\r\nYour IP is issuing too many concurrent/);
-            first.abort(new Error("done"));
-            // The server needs some time to notice the abort. After that, it accepts a new
-            // connection.
-            let answer = "";
-            while (!answer.includes("200 OK")) answer = await ask(await dial(listener));
-            limit = 3;
-            assert.match(await ask(await dial(listener)), /200 OK/);
-          },
-          { limits: { headerBytesMax: 65_536, connectionsPerClientMax: () => limit } },
-        );
-      },
-    );
+    claim(subject, "HttpServer returns 429 beyond the per-client connection limit, which can change at run time", async () => {
+      let limit = 2;
+      await withServer(
+        async (listener) => {
+          const ask = async (stream: ByteStream): Promise<string> => {
+            stream.write(utf8("GET /a HTTP/1.1\r\nHost: x\r\n\r\n"));
+            return text((await stream.read().catch(() => undefined)) ?? utf8("closed"));
+          };
+          const [first, second] = [await dial(listener), await dial(listener)];
+          assert.match(await ask(first), /200 OK/);
+          assert.match(await ask(second), /200 OK/);
+          const refused = text(await readAll(await dial(listener)));
+          assert.match(refused, /^HTTP\/1\.1 429 Too Many Requests\r\n[\s\S]*\r\n\r\nYour IP is issuing too many concurrent/);
+          first.abort(new Error("done"));
+          // The server needs some time to notice the abort. After that, it accepts a new
+          // connection.
+          let answer = "";
+          while (!answer.includes("200 OK")) answer = await ask(await dial(listener));
+          limit = 3;
+          assert.match(await ask(await dial(listener)), /200 OK/);
+        },
+        { limits: { headerBytesMax: 65_536, connectionsPerClientMax: () => limit } },
+      );
+    });
 
-    claim(subject, "closing lets the request in flight finish, closes idle connections, and refuses new ones", async () => {
+    claim(subject, "closing an HttpServer finishes pending requests, closes idle connections and refuses new ones", async () => {
       const begun = deferred<void>();
       const release = deferred<void>();
       const listener = await serve({
@@ -602,7 +595,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       await closing;
     });
 
-    claim(subject, "at its deadline closing aborts what is still in flight", async () => {
+    claim(subject, "closing an HttpServer aborts requests that are still pending at the deadline", async () => {
       const begun = deferred<void>();
       const cancelled = deferred<void>();
       const listener = await serve({
@@ -620,7 +613,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       await stream.read().catch(() => {});
     });
 
-    claim(subject, "a taken port is refused with address-in-use", () =>
+    claim(subject, "HttpServer.serve rejects a port in use with address-in-use", () =>
       withServer(async (listener) => {
         const error = await rejection(serve({ at: listener.local }));
         assert.equal(error.code, "address-in-use");
@@ -628,7 +621,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       }),
     );
 
-    claim(subject, "it serves a Unix socket", () =>
+    claim(subject, "HttpServer serves a Unix socket", () =>
       withServer(
         async (listener) => {
           assert.deepEqual(listener.local, { path: socketPath });
@@ -641,7 +634,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
       ),
     );
 
-    claim(subject, "it serves TLS, and refuses clients without a certificate when it verifies", () =>
+    claim(subject, "HttpServer serves TLS and rejects a client without a certificate when it verifies clients", () =>
       withServer(
         async (listener) => {
           const { port } = listener.local as Address;

@@ -50,13 +50,17 @@ function exchanges({ runtime: { http2 } }: Http2Subject, served: Claim): void {
     await stream.write(body);
     await stream.end(["x-length", String(body.length)]);
   };
-  served("a client gets headers, a body of many windows, and trailers", { answer: echo }, async ({ near }) => {
-    const stream = http2.connect(near).request([":method", "POST", ":path", "/a?b", "x-one", "1"], pattern(1_000_000));
-    assert.deepEqual(await readAll(stream), pattern(1_000_000));
-    assert.match(stream.headers.join(" "), /^:status 200 .*:path \/a\?b .*x-one 1.* x-length 1000000$/);
-  });
+  served(
+    "the HTTP/2 client receives headers, a body of many flow control windows, and trailers",
+    { answer: echo },
+    async ({ near }) => {
+      const stream = http2.connect(near).request([":method", "POST", ":path", "/a?b", "x-one", "1"], pattern(1_000_000));
+      assert.deepEqual(await readAll(stream), pattern(1_000_000));
+      assert.match(stream.headers.join(" "), /^:status 200 .*:path \/a\?b .*x-one 1.* x-length 1000000$/);
+    },
+  );
 
-  served("a client's stream fails when the connection ends", {}, async ({ near, listener }) => {
+  served("the HTTP/2 client fails a stream with connection-closed when the connection ends", {}, async ({ near, listener }) => {
     const client = http2.connect(near);
     const reading = rejection(client.request([":method", "POST", ":path", "/"], utf8("a")).read());
     await listener.close();
@@ -70,28 +74,36 @@ function exchanges({ runtime: { http2 } }: Http2Subject, served: Claim): void {
     stream.respond([":status", "200"], "body");
     for (; written < 1000; written++) await stream.write(new Uint8Array(16_384));
   };
-  served("a writer waits while the client's window is closed, and pings are answered", { answer: endless }, async ({ near }) => {
-    const peer = new Http2Peer(near);
-    peer.send(requestFrame(1));
-    await peer.until(() => peer.stream(1).body.length === 65_535);
-    await peer.ping();
-    assert.ok(written < 20, `${written} pieces were taken`);
-    peer.send(frame(frameType.window, 0, 0, word(1_000_000)), frame(frameType.window, 0, 1, word(1_000_000)));
-    await peer.until(() => peer.stream(1).body.length === 1_065_535);
-  });
+  served(
+    "the HTTP/2 server blocks a writer while the client's window is closed, and still acknowledges pings",
+    { answer: endless },
+    async ({ near }) => {
+      const peer = new Http2Peer(near);
+      peer.send(requestFrame(1));
+      await peer.until(() => peer.stream(1).body.length === 65_535);
+      await peer.ping();
+      assert.ok(written < 20, `${written} pieces were taken`);
+      peer.send(frame(frameType.window, 0, 0, word(1_000_000)), frame(frameType.window, 0, 1, word(1_000_000)));
+      await peer.until(() => peer.stream(1).body.length === 1_065_535);
+    },
+  );
 
   const early = async (stream: Http2ServerStream): Promise<void> => {
     stream.respond([":status", "413"], "body");
     await stream.write(utf8("too large"));
     await stream.end();
   };
-  served("an answer before the end of the request arrives whole, and stops the client", { answer: early }, async ({ near }) => {
-    const peer = new Http2Peer(near);
-    peer.send(requestFrame(1, post, 0), frame(frameType.data, 0, 1, pattern(1000)));
-    await peer.until(() => peer.stream(1).reset !== undefined);
-    const { body, hasEnded, reset } = peer.stream(1);
-    assert.deepEqual([text(body), hasEnded, reset], ["too large", true, 0]);
-  });
+  served(
+    "the HTTP/2 server sends an early response completely, then resets the unfinished request",
+    { answer: early },
+    async ({ near }) => {
+      const peer = new Http2Peer(near);
+      peer.send(requestFrame(1, post, 0), frame(frameType.data, 0, 1, pattern(1000)));
+      await peer.until(() => peer.stream(1).reset !== undefined);
+      const { body, hasEnded, reset } = peer.stream(1);
+      assert.deepEqual([text(body), hasEnded, reset], ["too large", true, 0]);
+    },
+  );
 }
 
 function endings(served: Claim): void {
@@ -103,7 +115,7 @@ function endings(served: Claim): void {
     const outcome = deferred<unknown>();
     const answer = async (stream: Http2ServerStream): Promise<void> =>
       outcome.resolve(await readAll(stream).then(text, (error) => [error.code, stream.cancel.aborted]));
-    served(`a body that ${how} cuts short is not taken for a whole one`, { answer }, async ({ near }) => {
+    served(`the HTTP/2 server fails the read of a request body that ${how} cuts short`, { answer }, async ({ near }) => {
       const peer = new Http2Peer(near);
       peer.send(requestFrame(1, post, 0), frame(frameType.data, 0, 1, utf8("half")));
       await peer.ping();
@@ -117,16 +129,20 @@ function endings(served: Claim): void {
     await stream.write(utf8("half"));
     throw new Error("the source has failed");
   };
-  served("an answer that fails is reset, and does not look complete", { answer: failing }, async ({ near }) => {
-    const peer = new Http2Peer(near);
-    peer.send(requestFrame(1));
-    const { hasEnded, reset } = await peer.answer(1);
-    assert.deepEqual([hasEnded, Boolean(reset)], [false, true]);
-  });
+  served(
+    "the HTTP/2 server resets the stream when a handler throws in the middle of a response",
+    { answer: failing },
+    async ({ near }) => {
+      const peer = new Http2Peer(near);
+      peer.send(requestFrame(1));
+      const { hasEnded, reset } = await peer.answer(1);
+      assert.deepEqual([hasEnded, Boolean(reset)], [false, true]);
+    },
+  );
 
   const mayAnswer = deferred<void>();
   const late = (stream: Http2ServerStream) => mayAnswer.promise.then(() => noContent(stream));
-  served("a closing session says so, answers what has begun, and then ends", { answer: late }, async ({ near, session }) => {
+  served("the HTTP/2 server sends GOAWAY on close and finishes pending requests", { answer: late }, async ({ near, session }) => {
     const peer = new Http2Peer(near);
     peer.send(requestFrame(1));
     await peer.ping();
@@ -142,7 +158,7 @@ function floods(served: Claim): void {
   const ids = (count: number): number[] => Array.from({ length: count }, (_, at) => 2 * at + 1);
   const unfinished = frame(frameType.headers, 0, 1, Uint8Array.of(0x82));
   const refused = (what: string, reason: RegExp, frames: readonly Uint8Array[], options: Partial<Http2ServeOptions> = {}): void =>
-    served(`${what} ends the connection, with a reason`, options, async ({ near, session }) => {
+    served(`the HTTP/2 server closes the connection and reports the reason after ${what}`, options, async ({ near, session }) => {
       const peer = new Http2Peer(near);
       peer.send(...frames);
       assert.match(String(await session.closed), reason);
@@ -150,10 +166,10 @@ function floods(served: Claim): void {
     });
   const resets = ids(2000).flatMap((id) => [requestFrame(id), frame(frameType.reset, 0, id, cancelCode)]);
   refused("a flood of resets", /resets too many streams/, resets);
-  refused("a flood of continuations", /headers go on/, [unfinished, ...ids(100).map(() => frame(frameType.continuation, 0, 1))]);
-  refused("a head that does not end", /did not end in time/, [unfinished], { headTimeout: 300 });
+  refused("a flood of continuations", /headers span/, [unfinished, ...ids(100).map(() => frame(frameType.continuation, 0, 1))]);
+  refused("an unfinished header block", /timed out reading/, [unfinished], { headTimeout: 300 });
   refused("a frame that is too long", /more than 16384 bytes/, [frame(frameType.data, 0, 1, pattern(20_000))]);
-  served("a broken block of headers ends the session", {}, async ({ near }) => {
+  served("the HTTP/2 server ends the session after an invalid HPACK header block", {}, async ({ near }) => {
     const peer = new Http2Peer(near);
     peer.send(frame(frameType.headers, flag.endHeaders, 1, Uint8Array.of(0xff, 0xff, 0x7f)));
     // Node says why and leaves the closing to the client. Bun closes without a word.
@@ -162,34 +178,46 @@ function floods(served: Claim): void {
   });
 
   for (const [what, opening, reason] of [
-    ["another protocol", utf8("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"), /does not speak HTTP\/2/],
-    ["half a preface", preface.subarray(0, 10), /did not end in time/],
+    ["an HTTP/1.1 request", utf8("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"), /does not speak HTTP\/2/],
+    ["half a preface", preface.subarray(0, 10), /timed out reading/],
   ] as const)
-    served(`${what} ends the connection, with a reason`, { headTimeout: 300 }, async ({ near, session }) => {
-      new Http2Peer(near, opening);
-      assert.match(String(await session.closed), reason);
-    });
+    served(
+      `the HTTP/2 server closes a connection that starts with ${what}, and reports the reason`,
+      { headTimeout: 300 },
+      async ({ near, session }) => {
+        new Http2Peer(near, opening);
+        assert.match(String(await session.closed), reason);
+      },
+    );
 
   let begun = 0;
   const stubborn = (): Promise<void> => new Promise(() => void begun++);
-  served("streams beyond the limit start no work", { streamsMax: 10, answer: stubborn }, async ({ near }) => {
-    const peer = new Http2Peer(near);
-    peer.send(...ids(500).map((id) => requestFrame(id)));
-    await peer.until(() => peer.isClosed || peer.stream(999).reset !== undefined);
-    assert.ok(begun >= 10 && begun <= 20, `${begun} have begun`);
-  });
+  served(
+    "the HTTP/2 server limits the handlers that it starts for streams beyond streamsMax",
+    { streamsMax: 10, answer: stubborn },
+    async ({ near }) => {
+      const peer = new Http2Peer(near);
+      peer.send(...ids(500).map((id) => requestFrame(id)));
+      await peer.until(() => peer.isClosed || peer.stream(999).reset !== undefined);
+      assert.ok(begun >= 10 && begun <= 20, `${begun} have begun`);
+    },
+  );
 
   let seen = 0;
   const counting = (stream: Http2ServerStream): Promise<void> => noContent(stream).finally(() => seen++);
-  served("headers that expand beyond the limit reach no handler", { answer: counting }, async ({ near }) => {
-    const peer = new Http2Peer(near);
-    // One header of 126 bytes enters the table, and is then named 900 times by a single byte.
-    const entry = concat([Uint8Array.of(0x40, 1, 0x78, 125), utf8("y".repeat(125))]);
-    const block = concat([requestFrame(1).subarray(9), entry, new Uint8Array(900).fill(0xbe)]);
-    peer.send(frame(frameType.headers, flag.endHeaders | flag.endStream, 1, block));
-    await peer.until(() => peer.isClosed || peer.stream(1).hasEnded || peer.stream(1).reset !== undefined);
-    assert.equal(seen, 0);
-  });
+  served(
+    "the HTTP/2 server calls no handler for headers that decompress beyond the limit",
+    { answer: counting },
+    async ({ near }) => {
+      const peer = new Http2Peer(near);
+      // One header of 126 bytes enters the table, and is then named 900 times by a single byte.
+      const entry = concat([Uint8Array.of(0x40, 1, 0x78, 125), utf8("y".repeat(125))]);
+      const block = concat([requestFrame(1).subarray(9), entry, new Uint8Array(900).fill(0xbe)]);
+      peer.send(frame(frameType.headers, flag.endHeaders | flag.endStream, 1, block));
+      await peer.until(() => peer.isClosed || peer.stream(1).hasEnded || peer.stream(1).reset !== undefined);
+      assert.equal(seen, 0);
+    },
+  );
 }
 
 /** A crash of the runtime ends the whole test file. */

@@ -11,7 +11,7 @@ export function logFollowContract(subject: Subject<"logFollow">): void {
   describe(`log follow of ${subject.name}`, () => {
     claim(
       subject,
-      "a follower gets lines at its level and above, also those below the log's own, until it unfollows",
+      "LogFollow delivers lines at the follower's level and above, whatever the log level, until unfollowed",
       async () => {
         logger.log("debug", "before");
         const { lines, unfollow } = followed({ level: "debug", json: false });
@@ -28,7 +28,7 @@ export function logFollowContract(subject: Subject<"logFollow">): void {
       },
     );
 
-    claim(subject, "followers do not disturb one another, and each has its own form", async () => {
+    claim(subject, "LogFollow gives each follower its own level and format", async () => {
       const plain = followed({ level: "warn", json: false });
       const json = followed({ level: "info", json: true });
       logger.log("info", "one");
@@ -42,7 +42,7 @@ export function logFollowContract(subject: Subject<"logFollow">): void {
       );
     });
 
-    claim(subject, "a level that somebody follows is enabled, so that nobody skips its lines", async () => {
+    claim(subject, "logger.enabled is true for a level while a LogFollow follower subscribes to it", async () => {
       assert.equal(logger.enabled("trace"), false);
       const { unfollow } = followed({ level: "trace", json: false });
       assert.equal(logger.enabled("trace"), true);

@@ -14,7 +14,7 @@ export function processesContract(subject: Subject<"processes">): void {
     run(["/bin/sh", "-c", script], options, cancel);
 
   describe(`processes of ${subject.name}`, () => {
-    claim(subject, "exit code and output of both kinds are given back", async () => {
+    claim(subject, "Processes.run returns the exit code with stdout and stderr combined", async () => {
       const result = await shell("echo out; echo err >&2; exit 3");
       assert.equal(result.kind, "exited");
       if (result.kind !== "exited") return;
@@ -23,13 +23,13 @@ export function processesContract(subject: Subject<"processes">): void {
       assert.equal(result.outputBytesTotal, 8);
     });
 
-    claim(subject, "standard error is kept apart on request", async () => {
+    claim(subject, "Processes.run returns stderr separately when errorBytesMax is set", async () => {
       const result = await shell("echo out; echo an error >&2", { errorBytesMax: 6 });
       assert.ok(result.kind === "exited" && result.errors !== undefined);
       assert.deepEqual([text(result.output), result.outputBytesTotal, text(result.errors)], ["out\n", 4, "error\n"]);
     });
 
-    claim(subject, "of much output the last bytes are kept, and all are counted", async () => {
+    claim(subject, "Processes.run keeps the last outputBytesMax bytes of output and counts all of them", async () => {
       const result = await shell("i=0; while [ $i -lt 2000 ]; do echo line $i; i=$((i+1)); done", { outputBytesMax: 20 });
       assert.equal(result.kind, "exited");
       if (result.kind !== "exited") return;
@@ -37,41 +37,41 @@ export function processesContract(subject: Subject<"processes">): void {
       assert.equal(result.outputBytesTotal, 18_890);
     });
 
-    claim(subject, "variables are added to the agent's own, and standard input is fed", async () => {
+    claim(subject, "Processes.run adds variables to the agent's environment and feeds stdin", async () => {
       const result = await shell('cat; echo "$GREETING $PATH"', { env: { GREETING: "hello" }, stdin: utf8("fed ") });
       assert.equal(result.kind === "exited" && text(result.output), `fed hello ${process.env["PATH"]}\n`);
     });
 
-    claim(subject, "without standard input the command sees its end", async () => {
+    claim(subject, "Processes.run gives the command EOF when there is no stdin", async () => {
       assert.equal((await shell("cat")).kind, "exited");
     });
 
-    claim(subject, "a command that outlives its timeout dies with everything it started", async () => {
-      // If it were not killed, this command would run longer than any test may. So would its child,
-      // which holds the output open.
-      const script = "echo begun; sleep 86400 & sleep 86400";
-      // On a slow machine, the timeout may be over before the command has printed anything.
-      for (let timeout = 100, output = ""; output === ""; timeout *= 4) {
-        const result = await shell(script, { timeout });
-        assert.ok(result.kind === "timeout");
-        output = text(result.output);
-        assert.ok(output === "" || output === "begun\n");
-      }
-    });
+    claim(
+      subject,
+      "Processes.run ends a command with a background child at the timeout, and returns its output so far",
+      async () => {
+        // If it were not killed, this command would run longer than any test may. So would its child,
+        // which holds the output open.
+        const script = "echo begun; sleep 86400 & sleep 86400";
+        // On a slow machine, the timeout may be over before the command has printed anything.
+        for (let timeout = 100, output = ""; output === ""; timeout *= 4) {
+          const result = await shell(script, { timeout });
+          assert.ok(result.kind === "timeout");
+          output = text(result.output);
+          assert.ok(output === "" || output === "begun\n");
+        }
+      },
+    );
 
     // macOS has no program `setsid`.
     if (process.platform !== "darwin")
-      claim(
-        subject,
-        "what it left behind in a session of its own, and still prints, is not waited for any longer either",
-        async () => {
-          // The loop ends when the output is closed.
-          const result = await shell('setsid sh -c "while echo more; do sleep 0.2; done" & echo begun', { timeout: 500 });
-          assert.equal(result.kind, "timeout");
-        },
-      );
+      claim(subject, "Processes.run returns at the timeout although a setsid child keeps printing", async () => {
+        // The loop ends when the output is closed.
+        const result = await shell('setsid sh -c "while echo more; do sleep 0.2; done" & echo begun', { timeout: 500 });
+        assert.equal(result.kind, "timeout");
+      });
 
-    claim(subject, "a cancelled command dies too", async () => {
+    claim(subject, "Processes.run fails with `context canceled` when it is cancelled", async () => {
       const controller = new AbortController();
       const running = shell("sleep 86400", { timeout: 2 * ample }, controller.signal);
       controller.abort();
@@ -79,12 +79,12 @@ export function processesContract(subject: Subject<"processes">): void {
       assert.equal(result.kind === "failed" && result.error.message, "context canceled");
     });
 
-    claim(subject, "a command that a signal ended says which", async () => {
+    claim(subject, "Processes.run reports the signal that ended the command", async () => {
       const result = await shell("kill -TERM $$");
       assert.equal(result.kind === "signalled" && result.signal, "SIGTERM");
     });
 
-    claim(subject, "a command that cannot be started fails in Go's words", async () => {
+    claim(subject, "Processes.run fails with Go's message for a missing or non-executable program", async () => {
       const unknown = await run(["no-such-command-here"]);
       assert.equal(
         unknown.kind === "failed" && unknown.error.message,
@@ -96,7 +96,7 @@ export function processesContract(subject: Subject<"processes">): void {
       assert.equal(forbidden.kind === "failed" && forbidden.error.message, "fork/exec /etc/passwd: permission denied");
     });
 
-    claim(subject, "a started command's output of both kinds comes as it is printed, and then how it ended", async () => {
+    claim(subject, "Processes.start streams stdout and stderr, delivers a signal and reports the exit code", async () => {
       const printed: string[] = [];
       let first = (): void => {};
       const begun = new Promise<void>((resolve) => {
@@ -117,7 +117,7 @@ export function processesContract(subject: Subject<"processes">): void {
       running.signal("SIGTERM");
     });
 
-    claim(subject, "a started command's output is not read on before the last piece is dealt with", async () => {
+    claim(subject, "Processes.start waits for the output callback before it delivers the next chunk", async () => {
       let open = 0;
       let together = 0;
       let bytes = 0;
@@ -134,13 +134,13 @@ export function processesContract(subject: Subject<"processes">): void {
       assert.deepEqual([together, bytes], [1, 1_000_000]);
     });
 
-    claim(subject, "a started command that a signal ends says which", async () => {
+    claim(subject, "Processes.start reports the signal that ended the command", async () => {
       const argv = ["/bin/sh", "-c", "kill -9 $$"] as const;
       const { ended } = processes.start({ argv, env: {}, stdin: "none", output: async () => {} });
       assert.deepEqual(await ended, { kind: "signalled", signal: "SIGKILL" });
     });
 
-    claim(subject, "a started command that does not exist ends in Go's words", async () => {
+    claim(subject, "Processes.start fails with Go's message for a missing program", async () => {
       const running = processes.start({ argv: ["no-such-command-here"], env: {}, stdin: "none", output: async () => {} });
       const end = await running.ended;
       assert.equal(

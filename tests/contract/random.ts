@@ -7,7 +7,7 @@ const draw = (random: Random, count: number): number[] => Array.from({ length: c
 export function randomContract(subject: Subject): void {
   const { random } = subject.runtime;
   describe(`random of ${subject.name}`, () => {
-    claim(subject, "draws are whole numbers in [0, 2^32), spread over it", async () => {
+    claim(subject, "Random.uint32 returns evenly distributed integers in [0, 2^32)", async () => {
       const draws = draw(random, 4096);
       for (const number of draws) assert.ok(Number.isInteger(number) && number >= 0 && number < 2 ** 32);
       const eighths = new Array<number>(8).fill(0);
@@ -18,7 +18,7 @@ export function randomContract(subject: Subject): void {
       assert.ok(new Set(draws).size > 4000);
     });
 
-    claim(subject, "a fork gives the same numbers however many were drawn before, and other ones than its siblings", async () => {
+    claim(subject, "Random.fork gives a sequence that depends on its name but not on earlier draws", async () => {
       const early = draw(random.fork("gossip"), 8);
       draw(random, 100);
       assert.deepEqual(draw(random.fork("gossip"), 8), early);

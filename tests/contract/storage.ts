@@ -55,7 +55,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
 
   describe(`raft store of ${name}`, () => {
     it(
-      "a new log is empty, in term 0, and voted for nobody",
+      "a new RaftStore has no entries, term 0 and no vote",
       inPlace(async ({ raft }) => {
         const { hardState, entries, compacted = 0 } = await raft.load();
         assert.deepEqual(
@@ -66,7 +66,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
     );
 
     it(
-      "entries, term and vote are there after a restart",
+      "RaftStore keeps entries, term and vote across a restart",
       inPlace(async ({ raft }, reopen) => {
         await raft.load();
         await raft.write({ hardState: { term: 2, votedFor: "b" }, entries: [entry(1, 1), entry(2, 2, pattern(5000))] });
@@ -78,7 +78,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
     );
 
     it(
-      "a write after a restart continues the log",
+      "RaftStore appends to the existing log after a restart",
       inPlace(async ({ raft }, reopen) => {
         await raft.load();
         await raft.write({ hardState: { term: 1, votedFor: undefined }, entries: [entry(1, 1)] });
@@ -90,7 +90,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
     );
 
     it(
-      "truncation removes an entry and all after it before the new ones are added",
+      "RaftStore.write applies truncateFrom before it appends the new entries",
       inPlace(async ({ raft }, reopen) => {
         await raft.load();
         await raft.write({ entries: [entry(1, 1), entry(2, 1), entry(3, 1)] });
@@ -100,7 +100,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
     );
 
     it(
-      "a log emptied from 1 goes on at any index",
+      "RaftStore continues at any index after truncation from index 1",
       inPlace(async ({ raft }, reopen) => {
         await raft.load();
         await raft.write({ entries: [entry(1, 1), entry(2, 1)] });
@@ -111,7 +111,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
     );
 
     it(
-      "compaction drops entries up to its index and keeps the rest",
+      "RaftStore.compact drops entries up to its index and keeps the rest",
       inPlace(async ({ raft }, reopen) => {
         await raft.load();
         await raft.write({ hardState: { term: 1, votedFor: "a" }, entries: [1, 2, 3, 4, 5].map((index) => entry(index, 1)) });
@@ -124,7 +124,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
     );
 
     it(
-      "compaction beyond the last entry empties the log, which then goes on behind the gap",
+      "RaftStore.compact beyond the last entry empties the log, which continues after the gap",
       inPlace(async ({ raft }, reopen) => {
         await raft.load();
         await raft.write({ entries: [entry(1, 1), entry(2, 1)] });
@@ -135,7 +135,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
     );
 
     it(
-      "a closed log refuses writes",
+      "RaftStore rejects writes after close",
       inPlace(async ({ raft }) => {
         await raft.load();
         await raft.close();
@@ -146,14 +146,14 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
 
   describe(`snapshot store of ${name}`, () => {
     it(
-      "there is none at first",
+      "SnapshotStore.latest returns undefined for a new store",
       inPlace(async ({ snapshots }) => {
         assert.equal(await snapshots.latest(), undefined);
       }),
     );
 
     it(
-      "a saved one is the latest, also after a restart, and reads back as it was",
+      "SnapshotStore returns a saved snapshot's metadata and content after a restart",
       inPlace(async ({ snapshots }, reopen) => {
         const parts = [utf8("one"), pattern(700_000), utf8("three")];
         const saved = await snapshots.save(head(7, 3), stream(...parts));
@@ -167,7 +167,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
     );
 
     it(
-      "one with no content is one",
+      "SnapshotStore saves and reads an empty snapshot",
       inPlace(async ({ snapshots }, reopen) => {
         await snapshots.save(head(1), stream());
         const again = (await reopen()).snapshots;
@@ -178,7 +178,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
     );
 
     it(
-      "a save that fails leaves no trace",
+      "SnapshotStore keeps the previous snapshot as the latest when a save fails",
       inPlace(async ({ snapshots }, reopen) => {
         await snapshots.save(head(1), stream(utf8("good")));
         const broken = async function* () {
@@ -194,7 +194,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
     );
 
     it(
-      "the newest two are kept, and one that is being read survives its removal",
+      "SnapshotStore removes an old snapshot without breaking a read in progress",
       inPlace(async ({ snapshots }) => {
         const first = await snapshots.save(head(1), stream(pattern(300_000), pattern(300_000)));
         const reading = snapshots.read(first)[Symbol.asyncIterator]();
@@ -210,7 +210,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
 
   describe(`file store of ${name}`, () => {
     it(
-      "a file comes back as it was put, also after a restart, and missing ones are undefined",
+      "FileStore.get returns stored files after a restart, and undefined for missing ones",
       inPlace(async ({ files }, reopen) => {
         await files.put("node-id", utf8("1234"));
         await files.put("services/abc", pattern(10_000));
@@ -226,7 +226,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
     );
 
     it(
-      "a later put replaces an earlier one, in the order of the calls",
+      "FileStore applies concurrent puts of one file in call order",
       inPlace(async ({ files }, reopen) => {
         const content = utf8("0");
         const puts = Array.from({ length: 20 }, (_, at) => {
@@ -239,7 +239,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
     );
 
     it(
-      "what is appended stands behind what was there, in the order of the calls, also after a restart",
+      "FileStore applies appends and puts in call order and keeps them across a restart",
       inPlace(async ({ files }, reopen) => {
         const content = utf8("a");
         const changes = [files.append("log/new", content)];
@@ -256,7 +256,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
     );
 
     it(
-      "deleting twice is harmless",
+      "FileStore.delete is idempotent",
       inPlace(async ({ files }, reopen) => {
         await files.put("checks/x", utf8("x"));
         await files.delete("checks/x");
@@ -266,7 +266,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
     );
 
     it(
-      "names are listed by prefix, sorted",
+      "FileStore.list returns the names with a prefix in sorted order",
       inPlace(async ({ files }) => {
         for (const name of ["services/b", "services/a", "services/configs/c", "serf/local.snapshot", "node-id"])
           await files.put(name, utf8(name));
@@ -279,7 +279,7 @@ export function storageContract(name: string, place: () => Promise<StoragePlace>
     );
 
     it(
-      "names that lead elsewhere are refused",
+      "FileStore rejects path traversal, absolute paths and malformed names",
       inPlace(async ({ files }) => {
         for (const name of [
           "",

@@ -25,7 +25,7 @@ export function streamsContract(subject: Subject<"streams">): void {
   const at = { host: subject.address, port: 0 };
 
   describe(`streams of ${subject.name}`, () => {
-    claim(subject, "both ends know each other's address", async () => {
+    claim(subject, "both ends of a TCP stream report matching local and remote addresses", async () => {
       const { near, far, listener } = await pair(subject);
       assert.deepEqual(near.remote, listener.local);
       assert.deepEqual(far.local, near.remote);
@@ -33,7 +33,7 @@ export function streamsContract(subject: Subject<"streams">): void {
       await listener.close();
     });
 
-    claim(subject, "bytes arrive in order; an end in one direction leaves the other open", async () => {
+    claim(subject, "a TCP stream delivers bytes in order and stays open in the other direction after a half-close", async () => {
       const { near, far, listener } = await pair(subject);
       near.write(utf8("que"));
       near.write(utf8("stion"));
@@ -46,7 +46,7 @@ export function streamsContract(subject: Subject<"streams">): void {
       await listener.close();
     });
 
-    claim(subject, "a writer is told to wait while the reader does not read, and goes on when it does", async () => {
+    claim(subject, "a TCP stream signals backpressure to the writer until the reader reads", async () => {
       const { near, far, listener } = await pair(subject);
       const chunk = pattern(64 * 1024);
       let written = 0;
@@ -69,7 +69,7 @@ export function streamsContract(subject: Subject<"streams">): void {
       await listener.close();
     });
 
-    claim(subject, "a megabyte each way at the same time arrives whole", async () => {
+    claim(subject, "a TCP stream carries a megabyte in both directions at the same time", async () => {
       const { near, far, listener } = await pair(subject);
       const send = async (stream: ByteStream): Promise<void> => {
         for (let at = 0; at < 1_048_576; at += 16_384) if (!stream.write(pattern(16_384))) await stream.drained();
@@ -81,7 +81,7 @@ export function streamsContract(subject: Subject<"streams">): void {
       await listener.close();
     });
 
-    claim(subject, "an abort rejects the reader here and there", async () => {
+    claim(subject, "aborting a TCP stream rejects local reads and ends the remote read", async () => {
       const { near, far, listener } = await pair(subject);
       const reading = rejection(near.read());
       const readingThere = far.read().catch((error: unknown) => error);
@@ -95,7 +95,7 @@ export function streamsContract(subject: Subject<"streams">): void {
       await listener.close();
     });
 
-    claim(subject, "nobody listening is connection-refused, in Go's words", async () => {
+    claim(subject, "Streams.connect rejects with connection-refused and Go's message for a closed port", async () => {
       const { listener } = await pair(subject);
       await listener.close();
       const error = await rejection(streams.connect(listener.local, { timeout: ample }));
@@ -103,7 +103,7 @@ export function streamsContract(subject: Subject<"streams">): void {
       assert.equal(error.message, `dial tcp ${listener.local.host}:${listener.local.port}: connect: connection refused`);
     });
 
-    claim(subject, "a name is resolved to all its addresses, or refused in Go's words", async () => {
+    claim(subject, "Streams.resolve returns a host name's distinct addresses, or rejects with Go's message", async () => {
       // Simulated networks have no names.
       if (streams.resolve === undefined) return;
       const found = await streams.resolve("localhost");
@@ -124,9 +124,11 @@ export function streamsContract(subject: Subject<"streams">): void {
       await listener.close();
     };
     if (otherAddress !== undefined)
-      claim(subject, "a connection comes from the address that it was told", () => sourceClaim(otherAddress));
+      claim(subject, "Streams.connect uses the given source address, and ignores one of the other IP family", () =>
+        sourceClaim(otherAddress),
+      );
 
-    claim(subject, "a cancelled connect rejects with cancelled, before and during", async () => {
+    claim(subject, "Streams.connect rejects with cancelled when aborted before or during the attempt", async () => {
       const { listener } = await pair(subject);
       const before = await rejection(streams.connect(listener.local, { timeout: ample, cancel: AbortSignal.abort() }));
       assert.equal(before.code, "cancelled");
@@ -137,7 +139,7 @@ export function streamsContract(subject: Subject<"streams">): void {
       await listener.close();
     });
 
-    claim(subject, "a taken port is refused with address-in-use", async () => {
+    claim(subject, "Streams.listen rejects a port in use with address-in-use", async () => {
       const listener = await streams.listen(at, () => {});
       const error = await rejection(streams.listen(listener.local, () => {}));
       assert.equal(error.code, "address-in-use");
@@ -145,7 +147,7 @@ export function streamsContract(subject: Subject<"streams">): void {
       await listener.close();
     });
 
-    claim(subject, "closing a listener aborts what it accepted and frees its port", async () => {
+    claim(subject, "closing a TCP listener aborts its accepted connections and frees its port", async () => {
       const { near, far, listener } = await pair(subject);
       const here = near.read().catch(() => undefined);
       await listener.close();

@@ -28,7 +28,7 @@ function telemetry(options: { zone?: TimeZone; json?: boolean; gated?: boolean; 
 
 export function telemetryContract(): void {
   describe("logger", () => {
-    it("writes lines as Consul does: time, padded level, name, message, fields", () => {
+    it("the logger writes Consul's text format: time, padded level, name, message, fields", () => {
       const { logger, lines } = telemetry({ level: "trace" });
       const raft = logger.child("agent").child("server").child("raft");
       raft.log("info", "initial configuration", { index: 1, servers: "[{Suffrage:Voter ID:a}]" });
@@ -45,7 +45,7 @@ export function telemetryContract(): void {
       ]);
     });
 
-    it("writes JSON with @level, @message, @module and @timestamp first", () => {
+    it("the logger writes JSON with @level, @message, @module and @timestamp first", () => {
       const { logger, lines } = telemetry({ json: true });
       logger.child("agent").log("warn", "odd", { count: 2, error: new Error("bad") });
       assert.deepEqual(lines, [
@@ -53,7 +53,7 @@ export function telemetryContract(): void {
       ]);
     });
 
-    it("times are local, with their offset", () => {
+    it("the logger writes timestamps in local time with the zone offset", () => {
       const zone = { at: () => ({ seconds: 20_700, name: "+0545" }) };
       const { logger, lines } = telemetry({ zone });
       const json = telemetry({ zone, json: true });
@@ -62,14 +62,14 @@ export function telemetryContract(): void {
       assert.deepEqual(json.lines, ['{"@level":"info","@message":"here","@timestamp":"2026-11-20T17:16:40.304000+05:45"}']);
     });
 
-    it("a line stays one line, whatever a peer put into message or field", () => {
+    it("the logger lets no newline or control character through from a message or field", () => {
       const { logger, lines } = telemetry();
       logger.log("info", "joined\n2026 [ERROR] forged", { name: "a\r\n2026 [ERROR] forged\x1b[31m" });
       assert.equal(lines.length, 1);
       assert.match(lines[0] ?? "", /^[\x20-\x7e]+$/);
     });
 
-    it("levels filter, and change at run time for loggers made before", () => {
+    it("logger.setLevel also changes the level of existing child loggers", () => {
       const { logger, lines } = telemetry();
       const child = logger.child("agent");
       child.log("debug", "unheard");
@@ -80,7 +80,7 @@ export function telemetryContract(): void {
       assert.equal(lines.length, 1);
     });
 
-    it("lines wait behind the gate, in order, and the oldest give way beyond the bound", () => {
+    it("a gated logger buffers the newest 512 lines and writes them in order when the gate opens", () => {
       const { logger, lines } = telemetry({ gated: true });
       for (let number = 0; number < 600; number++) logger.log("info", `line ${number}`);
       assert.equal(lines.length, 0);
@@ -91,7 +91,7 @@ export function telemetryContract(): void {
       assert.match(lines[512] ?? "", /after$/);
     });
 
-    it("a second sink has its own level and form, and is not gated", () => {
+    it("logger.addSink adds an ungated sink with its own level and format", () => {
       const { logger, lines } = telemetry({ gated: true });
       const monitor: string[] = [];
       const remove = logger.addSink((line) => monitor.push(line), { level: "debug", json: true });
@@ -107,7 +107,7 @@ export function telemetryContract(): void {
   describe("metrics", () => {
     const seen = { count: 1, sum: 1, min: 1, max: 1, sumOfSquares: 1, touchedAt: 0 };
 
-    it("counters and samples are summed over the last complete interval, which begins with a ten of seconds", () => {
+    it("metrics.snapshot aggregates counters and samples over the last complete 10 s interval", () => {
       const { metrics, pass } = telemetry();
       const requests = metrics.counter("http", { method: "GET" });
       requests.add(1);
@@ -128,14 +128,14 @@ export function telemetryContract(): void {
       assert.deepEqual(gauges, [{ name: "consul.runtime.heap", labels: {}, value: 7 }]);
     });
 
-    it("while the first interval is not complete, it is what is shown", () => {
+    it("metrics.snapshot returns the first interval while it is still incomplete", () => {
       const { metrics, pass } = telemetry();
       metrics.counter("a").add(1);
       pass(9695);
       assert.deepEqual(metrics.snapshot().counters, [{ name: "consul.a", labels: {}, ...seen }]);
     });
 
-    it("a gauge is shown for the intervals in which it was set, with the value it had at their end", () => {
+    it("metrics.snapshot shows a gauge's last value, only for intervals in which it was set", () => {
       const { metrics, pass } = telemetry();
       const gauge = metrics.gauge("a");
       gauge.set(1);
@@ -149,7 +149,7 @@ export function telemetryContract(): void {
       assert.deepEqual(metrics.snapshot().gauges, []);
     });
 
-    it("after a silence the last complete interval is empty, and its time is right", () => {
+    it("metrics.snapshot returns an empty interval with the right time after an idle period", () => {
       const { metrics, pass } = telemetry();
       metrics.counter("a").add(1);
       pass(35_000);
@@ -158,13 +158,13 @@ export function telemetryContract(): void {
       assert.equal(at, interval + 20_000);
     });
 
-    it("numbers have 32 bits, as in go-metrics", () => {
+    it("metric samples are rounded to float32, as in go-metrics", () => {
       const { metrics } = telemetry();
       metrics.sample("a").observe(0.1);
       assert.equal(metrics.snapshot().samples[0]?.sum, 0.10000000149011612);
     });
 
-    it("names begin with the configured prefix, gauges go on with the host's name where one is given", () => {
+    it("metric names start with the configured prefix, and gauge names add the host name", () => {
       const { metrics } = telemetry();
       metrics.counter("a").add(1);
       metrics.gauge("b").set(1);
@@ -173,7 +173,7 @@ export function telemetryContract(): void {
       assert.deepEqual([counters[0]?.name, gauges[0]?.name], ["mine.a", "mine.vm.b"]);
     });
 
-    it("the longest prefix that fits decides what is kept, else the default; also for series asked for before", () => {
+    it("the metrics filter applies the longest matching prefix or the default, also to existing series", () => {
       const { metrics } = telemetry();
       const series = ["raft.apply", "raft.fsm.apply", "http.GET", "serf"].map((name) => metrics.counter(name));
       const shown = (): readonly string[] => {
@@ -186,7 +186,7 @@ export function telemetryContract(): void {
       assert.deepEqual(shown(), ["consul.raft.apply"]);
     });
 
-    it("Prometheus is shown totals and quantiles of late, for as long as a series is touched, and nothing without a retention", () => {
+    it("metrics.totals returns Prometheus totals and recent quantiles only within the retention time", () => {
       const { metrics, pass } = telemetry();
       metrics.counter("unseen").add(1);
       assert.equal(metrics.totals(), undefined);
@@ -214,7 +214,7 @@ export function telemetryContract(): void {
       assert.deepEqual(metrics.totals(), { counters: [], samples: [], gauges: [] });
     });
 
-    it("the same name with other labels is another series; more than the bound are counted, not kept", () => {
+    it("metrics keeps at most 10,000 series and counts the dropped ones", () => {
       const { metrics } = telemetry();
       for (let number = 0; number < 10_050; number++) metrics.counter("a", { client: String(number) }).add(1);
       const { counters, seriesDropped } = metrics.snapshot();
@@ -222,7 +222,7 @@ export function telemetryContract(): void {
       assert.equal(seriesDropped, 50);
     });
 
-    it("silent series with labels make room, and come back when they are touched", () => {
+    it("metrics evicts idle labelled series at the limit and restores them when they are used again", () => {
       const { metrics, pass } = telemetry();
       const early = metrics.counter("a", { client: "early" });
       const plain = metrics.counter("plain");

@@ -53,7 +53,7 @@ export function tlsContract(subject: Subject<"streams" | "tls">): void {
   };
 
   describe(`tls of ${subject.name}`, () => {
-    claim(subject, "after an upgrade in place both sides know the other's name, and bytes pass both ways", async () => {
+    claim(subject, "tls.wrap gives both sides the peer's certificate name and carries bytes both ways", async () => {
       const { near, far, close } = await secured(tlsOptions("client", { serverName: "server.dc1.consul" }), tlsOptions("server"));
       assert.ok(near.peer?.isFor("server.dc1.consul"));
       assert.deepEqual([far.peer?.isFor("client.dc1.consul"), far.peer?.isFor("server.dc1.consul")], [true, false]);
@@ -66,7 +66,7 @@ export function tlsContract(subject: Subject<"streams" | "tls">): void {
       await close();
     });
 
-    claim(subject, "the upgrade comes after plain bytes were exchanged, with the beginning of the handshake already read", () =>
+    claim(subject, "tls.wrap upgrades a stream after a plaintext byte, with the start of the handshake already read", () =>
       beyondTimeouts(async () => {
         const { near, far, listener } = await pair(subject);
         near.write(utf8("T"));
@@ -83,25 +83,21 @@ export function tlsContract(subject: Subject<"streams" | "tls">): void {
       }),
     );
 
-    claim(
-      subject,
-      "a server that verifies refuses a client without a certificate, and one signed by another authority",
-      async () => {
-        for (const who of ["nobody", "stranger"] as const) {
-          const { near, far, listener } = await pair(subject);
-          const client = tls.wrap(near, "client", tlsOptions(who));
-          // In TLS 1.3, the client has finished before the server looks at its certificate.
-          const clientSees = client.then((stream) => stream.read()).catch((error: unknown) => error);
-          const error = await rejection(tls.wrap(far, "server", tlsOptions("server")));
-          assert.match(error.message, /^tls: handshake failed: /);
-          const seen = await clientSees;
-          assert.ok(seen === undefined || seen instanceof Error);
-          await listener.close();
-        }
-      },
-    );
+    claim(subject, "a verifying TLS server rejects a client with no certificate or one from another CA", async () => {
+      for (const who of ["nobody", "stranger"] as const) {
+        const { near, far, listener } = await pair(subject);
+        const client = tls.wrap(near, "client", tlsOptions(who));
+        // In TLS 1.3, the client has finished before the server looks at its certificate.
+        const clientSees = client.then((stream) => stream.read()).catch((error: unknown) => error);
+        const error = await rejection(tls.wrap(far, "server", tlsOptions("server")));
+        assert.match(error.message, /^tls: handshake failed: /);
+        const seen = await clientSees;
+        assert.ok(seen === undefined || seen instanceof Error);
+        await listener.close();
+      }
+    });
 
-    claim(subject, "handshakes at the same time, and after earlier ones, each keep their own connection and rules", async () => {
+    claim(subject, "concurrent and successive TLS handshakes each keep their own connection and options", async () => {
       for (const _ of ["first", "later"]) {
         const all = await Promise.all([0, 1, 2].map(() => secured(tlsOptions("client"), tlsOptions("server"))));
         for (const [at, { near, far, close }] of all.entries()) {
@@ -121,7 +117,7 @@ export function tlsContract(subject: Subject<"streams" | "tls">): void {
     ] as const)
       claim(
         subject,
-        `${length} bytes that end ${endsWithoutAlert ? "without" : "with"} an alert arrive whole, and can be answered`,
+        `TLS carries ${length} bytes each way, half-closing ${endsWithoutAlert ? "without" : "with"} close_notify`,
         async () => {
           const { near, far, close } = await secured(tlsOptions("client", { endsWithoutAlert }), tlsOptions("server"));
           for (const [from, to] of [
@@ -143,7 +139,7 @@ export function tlsContract(subject: Subject<"streams" | "tls">): void {
         },
       );
 
-    claim(subject, "a certificate leads through an intermediate authority to its own root, and to no other", async () => {
+    claim(subject, "TLS peer.isFrom follows an intermediate CA to its own root and to no other", async () => {
       const chained = tlsOptions("chained");
       const { near, far, close } = await secured(chained, chained);
       for (const { peer } of [near, far])
@@ -154,7 +150,7 @@ export function tlsContract(subject: Subject<"streams" | "tls">): void {
       await close();
     });
 
-    claim(subject, "a DNS name cannot pose as a URI: the peer has no URI, or is refused", async () => {
+    claim(subject, "a crafted DNS name in a TLS peer's certificate is never read as a URI SAN", async () => {
       const { certificatePem, caPem } = oddNames;
       const outcome = await secured(tlsOptions("client", { certificatePem }), tlsOptions("server", { caPem })).then(
         ({ far, close }) => Promise.resolve(`URIs: ${far.peer?.uris().length}`).finally(close),
@@ -163,7 +159,7 @@ export function tlsContract(subject: Subject<"streams" | "tls">): void {
       assert.match(outcome, /^URIs: 0$|cannot read the alternative names/);
     });
 
-    claim(subject, "a server that does not verify serves a client without a certificate", async () => {
+    claim(subject, "a TLS server without verifyPeer accepts a client without a certificate", async () => {
       const { near, far, close } = await secured(tlsOptions("nobody"), tlsOptions("server", { verifyPeer: false }));
       assert.equal(far.peer?.isFrom(tlsOptions("nobody").caPem ?? []), false);
       far.write(utf8("welcome"));
@@ -171,14 +167,14 @@ export function tlsContract(subject: Subject<"streams" | "tls">): void {
       await close();
     });
 
-    claim(subject, "a client that verifies refuses another authority's server, and a server of another name", async () => {
+    claim(subject, "a verifying TLS client rejects a server with another CA or another name", async () => {
       await rejection(secured(tlsOptions("client"), tlsOptions("stranger", { verifyPeer: false })));
       await rejection(
         secured(tlsOptions("client", { serverName: "server.dc2.consul" }), tlsOptions("server", { verifyPeer: false })),
       );
     });
 
-    claim(subject, "a peer that does not speak TLS is refused, and the stream is closed", async () => {
+    claim(subject, "a TLS server rejects a plaintext client and closes the stream", async () => {
       const { near, far, listener } = await pair(subject);
       const refused = rejection(tls.wrap(far, "server", tlsOptions("server")));
       near.write(utf8("GET / HTTP/1.1\r\n\r\n"));

@@ -17,15 +17,15 @@ async function type(commands: string): Promise<string> {
 }
 
 describe("the examples", { skip: missingProgram("curl", "curl") }, () => {
-  it("embed an agent, and end by themselves", async () => {
+  it("the embedding example runs an agent and exits by itself", async () => {
     assert.equal(await type(page.take("embedding/app.mjs")), "Hello from web\n");
   });
 
-  it("find the hosts of an inventory", async () => {
+  it("the inventory provider example finds its hosts", async () => {
     assert.equal(await type(page.take("provider=inventory")), "10.0.0.1\n10.0.0.2\n");
   });
 
-  it("serve a Hono app whose setting only the holder of the token changes", async (test) => {
+  it("the Hono example serves a setting from KV and requires a token for the Consul API", async (test) => {
     const [port] = await freePorts(1);
     const [serve = "", ...calls] = page.take("hono/app.mjs").replaceAll(":3000", `:${port}`).split("\n");
     const command = `exec env PORT=${port} ${serve.replace(" bun ", ` "${runtimeProgram("bun")}" `).replace(/&$/, "")}`;
@@ -39,9 +39,9 @@ describe("the examples", { skip: missingProgram("curl", "curl") }, () => {
     assert.equal((await fetch(`http://localhost:${port}/consul/v1/kv/greeting`)).status, 401);
   });
 
-  it("pass under Vitest", async () => {
+  it("the Vitest example passes", async () => {
     assert.match(await type(page.take("vitest run")), /Tests +1 passed \(1\)/);
   });
 
-  it("have no listing that was not run", () => page.assertAllTaken());
+  it("every code block in examples/README.md is run by a test", () => page.assertAllTaken());
 });

@@ -3,9 +3,9 @@ import { assert, describe, it } from "../support/harness.ts";
 import { listingsOf } from "../support/listings.ts";
 import { missingTerminal, openTerminal } from "../support/terminal.ts";
 
-describe("the console listings print what the page shows", { skip: missingTerminal() }, () => {
+describe("the shell sessions in the guides", { skip: missingTerminal() }, () => {
   for (const guide of ["services", "health-checks", "dns", "kv", "sessions", "secure-cluster"])
-    it(`in ${guide}.md`, async (test) => {
+    it(`the commands in docs/guides/${guide}.md print the documented output`, async (test) => {
       const listings = listingsOf(`docs/guides/${guide}.md`).filter(({ language, file }) => language === "console" || file);
       assert.notEqual(listings.length, 0);
       const terminal = await openTerminal(test);

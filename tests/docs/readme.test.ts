@@ -34,7 +34,7 @@ async function serveJson(test: TestContext, body: unknown): Promise<number> {
 }
 
 describe("the README", { skip: needsDig.skip || missingProgram("curl", "curl") }, () => {
-  it("registers a service, fails its check, stores a key and takes a lock", async (test) => {
+  it("the README's quick start registers a service, fails its check, stores a key and takes a lock", async (test) => {
     const agent = await RunningAgent.start();
     test.after(() => agent.stop());
     const address = `127.0.0.1:${agent.ports.http}`;
@@ -58,7 +58,7 @@ describe("the README", { skip: needsDig.skip || missingProgram("curl", "curl") }
     assert.equal(code, 0, stderr);
   });
 
-  it("forms a cluster of three servers, which a fourth agent joins with a code", async (test) => {
+  it("the README's cluster command forms three servers, which a fourth agent joins with a join code", async (test) => {
     const start = async (host: number, command: string): Promise<RunningAgent> => {
       const address = `${network}.0.${host}`;
       const own = command.replace("-bind 10.0.0.1", "").replaceAll("10.0.0.", `${network}.0.`);
@@ -79,7 +79,7 @@ describe("the README", { skip: needsDig.skip || missingProgram("curl", "curl") }
     assert.equal(((await client.json("/v1/status/peers")) as unknown[]).length, 3);
   });
 
-  it("joins the agents that its plugin finds", async (test) => {
+  it("the README's discovery plugin joins the agents that it finds", async (test) => {
     await using server = await createAgent({ config: { node_name: "listed" } });
     const port = await serveJson(test, [{ address: server.joinAddress }]);
     const cwd = temporaryFolder();
@@ -94,7 +94,7 @@ describe("the README", { skip: needsDig.skip || missingProgram("curl", "curl") }
     assert.match((await agent.consul(["members"])).stdout, /^listed .* alive +server/m);
   });
 
-  it("embeds an agent, which prints what the comment says", async () => {
+  it("the README's embedding example prints the output given in its comment", async () => {
     const cwd = temporaryFolder();
     const program = listing("createAgent()");
     mkdirSync(join(cwd, "node_modules"));
@@ -105,13 +105,13 @@ describe("the README", { skip: needsDig.skip || missingProgram("curl", "curl") }
     assert.equal(code, 0, stderr);
   });
 
-  it("has a Worker that stores a key", async (test) => {
+  it("the README's Worker example stores a key", async (test) => {
     const { consul } = await deploy(test, await bundleWorker(listing("proconsul/edge")));
     await consul("kv", "put", "greeting", "hello");
     assert.equal(await consul("kv", "get", "greeting"), "hello\n");
   });
 
-  it("installs a single executable", async () => {
+  it("the README's install commands build and install a single executable", async () => {
     const folder = temporaryFolder();
     const command = listing("scripts/executable").replace("sudo ", "").replace("/usr/local/bin", folder);
     const { code, stderr } = await run("sh", ["-ec", command], { cwd: root });
@@ -119,5 +119,5 @@ describe("the README", { skip: needsDig.skip || missingProgram("curl", "curl") }
     assert.match((await run(join(folder, "consul"), ["version"])).stdout, /^Proconsul v/m);
   });
 
-  it("has no listing that was not run", () => readme.assertAllTaken());
+  it("every code block in the README is run by a test", () => readme.assertAllTaken());
 });

@@ -7,6 +7,6 @@ function withoutComments(path: string): readonly string[] {
 }
 
 for (const page of ["README", "docs/tutorial"])
-  it(`${page}.zh-CN.md has the listings of ${page}.md`, () => {
+  it(`${page}.zh-CN.md has the same code blocks as ${page}.md, apart from comments`, () => {
     assert.deepEqual(withoutComments(`${page}.zh-CN.md`), withoutComments(`${page}.md`));
   });

@@ -4,7 +4,7 @@ import { createAgent } from "proconsul";
 import { AgentError } from "proconsul/plugin";
 import { heartbeat } from "../../examples/plugins/heartbeat.ts";
 
-test("a plugin reads its section of the configuration, starts, answers and stops", async () => {
+test("the heartbeat example plugin reads its config section, starts, serves its route and stops", async () => {
   const log: string[] = [];
   const agent = await createAgent({
     listen: "none",
@@ -22,7 +22,7 @@ test("a plugin reads its section of the configuration, starts, answers and stops
   assert.ok(log.some((line) => line.includes("the last beat is written")));
 });
 
-test("an agent does not start with a setting that the plugin refuses", async () => {
+test("an invalid setting of the heartbeat example plugin prevents the agent from starting", async () => {
   const config = { heartbeat: { key: 7 } };
   await assert.rejects(createAgent({ listen: "none", plugins: [heartbeat], config }), (error) => {
     return error instanceof AgentError && error.code === "config-invalid";

@@ -15,9 +15,9 @@ const fail = (op: Op): Op => ({ ...op, type: "fail", error: "No cluster leader" 
 function specify(check: Check, { accepts, rejects }: Record<"accepts" | "rejects", Record<string, History>>): void {
   describe(`the checker "${check}"`, () => {
     for (const [name, history] of Object.entries(accepts))
-      it(`accepts ${name}`, () => assert.deepEqual(checkers[check](history).anomalies, []));
+      it(`checker "${check}" accepts ${name}`, () => assert.deepEqual(checkers[check](history).anomalies, []));
     for (const [name, history] of Object.entries(rejects))
-      it(`rejects ${name}`, () => assert.notDeepEqual(checkers[check](history).anomalies, []));
+      it(`checker "${check}" rejects ${name}`, () => assert.notDeepEqual(checkers[check](history).anomalies, []));
   });
 }
 

@@ -68,7 +68,7 @@ export function describeHistory(program: Program, knownFailures: Partial<Record<
       if (unsettled === 0) rmSync(folder, { recursive: true });
     });
 
-    check("the run has enough faults, elections and successful operations to prove something", () => {
+    check("the history test run has enough faults, elections and successful operations to be meaningful", () => {
       assertNotVacuous(run);
       return true;
     });

@@ -63,7 +63,7 @@ async function transcript(type: (words: readonly string[]) => ReturnType<typeof 
 
 const chance = /\w{8}-[\w-]{27}|\w{64}|\d{4}-\d\d-\d\d [\d:.]+|(?<=Index"?: +)\d+/g;
 
-describe("consul acl beside the original", { skip: "missing" in peer && peer.missing }, () => {
+describe("`consul acl` compared with Consul's CLI", { skip: "missing" in peer && peer.missing }, () => {
   let agent: RunningAgent;
   before(async () => {
     const hcl = 'acl { enabled = true tokens { master = "root" } } ports { grpc = -1 } disable_update_check = true';
@@ -75,7 +75,7 @@ describe("consul acl beside the original", { skip: "missing" in peer && peer.mis
   });
   after(() => agent.stop());
 
-  it("prints the same for each kind and verb", async () => {
+  it("`consul acl` subcommands print the same output as Consul's CLI", async () => {
     const options = { env: { CONSUL_HTTP_ADDR: `127.0.0.1:${agent.ports.http}`, CONSUL_HTTP_TOKEN: "root" }, stdin: config };
     const theirs = await transcript((words) => run(real, words, options));
     assert.equal(theirs.filter((said) => !said.endsWith("exit 0")).length, 4, theirs.join("\n"));

@@ -111,7 +111,7 @@ describe("logins at our agent and at Consul 1.8.7", { skip }, () => {
   after(() => Promise.all([theirs?.stop(), ours?.stop()]));
 
   cases.forEach((given, at) => {
-    it(`end alike for ${JSON.stringify(given)}`, async () => {
+    it(`JWT login has the same result as in Consul for ${JSON.stringify(given)}`, async () => {
       assert.deepEqual(
         await logIn(`${ours.url}`, `m${at}`, given),
         await logIn(`http://127.0.0.1:${theirs.ports.http}`, `m${at}`, given),

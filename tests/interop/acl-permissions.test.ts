@@ -24,8 +24,8 @@ async function holds(fetch: Fetch, rows: readonly Row[]): Promise<void> {
   assert.ok(rows.length > 100 && flaws.length === 0, `These rows had other outcomes:\n${flaws.join("\n")}`);
 }
 
-describe("every call with every kind of rule", { concurrency: true }, () => {
-  it("at Consul 1.8.7", { skip }, async (test) => {
+describe("the ACL permission table of the HTTP API", { concurrency: true }, () => {
+  it("Consul 1.8.7 allows and denies each HTTP request as the ACL permission table lists", { skip }, async (test) => {
     const acl = `acl { enabled = true default_policy = "deny" tokens { master = "${managementSecret}" agent = "${managementSecret}" } }`;
     const agent = await RunningAgent.start({
       command: "path" in found ? found.path : "",
@@ -46,13 +46,13 @@ describe("every call with every kind of rule", { concurrency: true }, () => {
     );
   });
 
-  it("at our server", async (test) => {
+  it("a server allows and denies each HTTP request as the ACL permission table lists", async (test) => {
     const server = await createAgent({ config });
     test.after(() => server.stop());
     await holds((path, init) => fetch(`${server.url}${path}`, init), readRows());
   });
 
-  it("at our client agent, which has no keyring", async (test) => {
+  it("a client agent allows and denies each non-keyring HTTP request as the ACL permission table lists", async (test) => {
     const server = await createAgent({ config: { ...config, node_name: "s1" } });
     const client = await createAgent({ config: { ...config, server: false, retry_join: [server.joinAddress] } });
     test.after(() => Promise.all([client.stop(), server.stop()]));

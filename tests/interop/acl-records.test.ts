@@ -48,10 +48,10 @@ describe("the records of ACLs in our agent and in Consul 1.8.7", { skip }, () =>
   }
 
   for (const [title, command, server] of [
-    ["its client under our server", consul, ours],
-    ["our client under its server", consulPath, theirs],
+    ["a Consul client of a Proconsul server", consul, ours],
+    ["a Proconsul client of a Consul server", consulPath, theirs],
   ] as const)
-    it(`${title} manages all records, and resolves a token through its role`, async () => {
+    it(`${title} manages all ACL records, and resolves a token through its role`, async () => {
       const client = await start(command, [
         "-node=client",
         `-data-dir=${temporaryFolder()}`,
@@ -74,7 +74,7 @@ describe("the records of ACLs in our agent and in Consul 1.8.7", { skip }, () =>
       assert.deepEqual(await call(`GET info/${legacy.ID}`), []);
     });
 
-  it("its secondary datacenter follows our primary one, and sends its writes there", async () => {
+  it("a Consul secondary datacenter replicates ACLs from a Proconsul primary, and forwards ACL writes to it", async () => {
     const flags = ["-dev", "-datacenter=dc2", "-hcl=connect { enabled = false }", `-join-wan=127.0.0.1:${ours().ports.serfWan}`];
     const secondary = await start(consul, flags);
     const [there, here] = [apiOf(secondary), apiOf(ours())];
@@ -92,7 +92,7 @@ describe("the records of ACLs in our agent and in Consul 1.8.7", { skip }, () =>
     assert.equal((await there("GET token/self", undefined, token.SecretID))["Policies"], undefined);
   });
 
-  it("its archive brings all records, also legacy tokens, and keeps the bootstrap used up", async () => {
+  it("restoring a Consul snapshot brings all ACL records and legacy tokens, and keeps ACL bootstrap disabled", async () => {
     const [from, to] = [apiOf(theirs()), apiOf(ours())];
     const login = await trustedLogin(from, "moved");
     const token = await from("POST login", login);
@@ -114,7 +114,7 @@ describe("the records of ACLs in our agent and in Consul 1.8.7", { skip }, () =>
     await assert.rejects(to("PUT bootstrap"), /403 .*no longer allowed/);
   });
 
-  it("a legacy token keeps its secret and its permissions through Consul's guide to upgrading it", async () => {
+  it("`consul acl token update -upgrade-legacy` keeps a legacy token's secret and permissions", async () => {
     const call = apiOf(ours());
     await call("PUT create", { ID: "aged", Rules: 'key "app" { policy = "write" }\nkey_prefix "" { policy = "write" }' });
     const writes = () =>

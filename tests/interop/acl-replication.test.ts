@@ -36,6 +36,8 @@ async function replicates(makes: { readonly primary: string; readonly secondary:
 }
 
 describe("ACL replication with the real Consul", { skip: "missing" in peer && peer.missing }, () => {
-  it("ours follows a real primary", () => replicates({ primary: real, secondary: consulPath }));
-  it("a real secondary follows ours", () => replicates({ primary: consulPath, secondary: real }));
+  it("a Proconsul secondary datacenter replicates ACL policies, roles and tokens from a Consul primary", () =>
+    replicates({ primary: real, secondary: consulPath }));
+  it("a Consul secondary datacenter replicates ACL policies, roles and tokens from a Proconsul primary", () =>
+    replicates({ primary: consulPath, secondary: real }));
 });

@@ -102,7 +102,7 @@ for (const defaultPolicy of ["deny", "allow"] as const) {
       }
     }
 
-    it("decide alike for random policies", async () => {
+    it(`the ACL authorizer decides like Consul for random policies, with default policy ${defaultPolicy}`, async () => {
       await fc.assert(
         fc.asyncProperty(policyTexts, policyTexts, (one, two) => compare([one.hcl, two.json])),
         { numRuns: 40 },
@@ -110,9 +110,9 @@ for (const defaultPolicy of ["deny", "allow"] as const) {
     });
 
     if (defaultPolicy === "allow") return;
-    for (const text of oddTexts) it(`agree on ${text}`, () => compare([text]));
+    for (const text of oddTexts) it(`ACL parseRules() agrees with Consul on ${text}`, () => compare([text]));
 
-    it("accept the same damaged HCL, and read it alike", async () => {
+    it("ACL parseRules() accepts the same corrupted HCL as Consul, with the same permissions", async () => {
       const texts = damaged(policyTexts.map(({ hcl }) => hcl)).filter((text) => !text.trimStart().startsWith("{"));
       await fc.assert(
         fc.asyncProperty(texts, (text) => compare([text], { inWords: false })),

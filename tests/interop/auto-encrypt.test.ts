@@ -11,8 +11,8 @@ const realPath = "path" in peer ? peer.path : "";
 
 describe("auto_encrypt", { skip: "missing" in peer && peer.missing }, () => {
   for (const [title, serverPath, clientPath, subnet] of [
-    ["a real client gets its certificate from our server", consulPath, realPath, 1],
-    ["our client gets its certificate from a real server", realPath, consulPath, 2],
+    ["auto_encrypt gives a Consul client its certificate from a Proconsul server", consulPath, realPath, 1],
+    ["auto_encrypt gives a Proconsul client its certificate from a Consul server", realPath, consulPath, 2],
   ] as const)
     it(title, async () => {
       const configs = await autoEncryptConfigs();

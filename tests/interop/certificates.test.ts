@@ -49,7 +49,7 @@ async function transcriptOf(program: string) {
 }
 
 describe("consul tls", { skip }, () => {
-  it("prints and writes what the real one does", async () => {
+  it("`consul tls` prints the same output and writes the same kinds of certificates as Consul's CLI", async () => {
     const [own, real] = await Promise.all([transcriptOf(consulPath), transcriptOf(realPath)]);
     assert.equal(Object.keys(real.files).length, 12);
     assert.deepEqual(own, real);
@@ -58,10 +58,10 @@ describe("consul tls", { skip }, () => {
   const byOpenssl =
     "req -x509 -nodes -subj /O=Größe/CN=own -utf8 -out consul-agent-ca.pem -keyout consul-agent-ca-key.pem -newkey";
   for (const [title, maker, line, signer] of [
-    ["signs with the real one's CA", realPath, "tls ca create", consulPath],
-    ["makes a CA with which the real one signs", consulPath, "tls ca create -name-constraint", realPath],
-    ["signs with an RSA CA", "openssl", `${byOpenssl} rsa:2048`, consulPath],
-    ["signs with a P-384 CA", "openssl", `${byOpenssl} ec -pkeyopt ec_paramgen_curve:P-384`, consulPath],
+    ["`consul tls cert create` signs with a CA that Consul created", realPath, "tls ca create", consulPath],
+    ["`consul tls ca create` creates a CA that Consul can sign with", consulPath, "tls ca create -name-constraint", realPath],
+    ["`consul tls cert create` signs with an RSA CA", "openssl", `${byOpenssl} rsa:2048`, consulPath],
+    ["`consul tls cert create` signs with a P-384 CA", "openssl", `${byOpenssl} ec -pkeyopt ec_paramgen_curve:P-384`, consulPath],
   ] as const)
     it(title, async () => {
       const cwd = temporaryFolder();

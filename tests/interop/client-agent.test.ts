@@ -65,7 +65,7 @@ describe("our client agent under three real Consul servers", { skip }, () => {
     for (const agent of [client, ...servers]) await agent?.stop();
   });
 
-  it("both command lines show all four members at both", async () => {
+  it("`consul members` of both CLIs lists a Proconsul client and its three Consul servers", async () => {
     const expected = /\nours .* client .*\n(s\d .* server .*\n){3}$|\n(s\d .* server .*\n){3}ours .* client .*\n$/;
     for (const agent of [client, server()])
       await insist(
@@ -77,7 +77,7 @@ describe("our client agent under three real Consul servers", { skip }, () => {
       );
   });
 
-  it("a service registered through our HTTP API is seen through theirs, with its check's changes", needsDig, async () => {
+  it("a Proconsul client syncs a service and its check updates to Consul servers", needsDig, async () => {
     const definition = JSON.stringify({
       Name: "web",
       Port: 80,
@@ -98,7 +98,7 @@ describe("our client agent under three real Consul servers", { skip }, () => {
     await until<unknown[]>(server(), "/v1/health/service/web?passing", (instances) => instances.length === 1);
   });
 
-  it("what we say of the catalog is what they say, to the byte", async () => {
+  it("a Proconsul client returns the same catalog and health responses as its Consul servers", async () => {
     for (const path of [
       "/v1/catalog/nodes",
       "/v1/catalog/services",
@@ -130,7 +130,7 @@ describe("our client agent under three real Consul servers", { skip }, () => {
     }
   });
 
-  it("a repair at one of their agents is refused by name, and one at ours needs none of them", async () => {
+  it("PUT /v1/agent/on/:node returns 501 for a Consul agent, and works locally under Consul servers", async () => {
     const refused = await insist(
       () => client.request("PUT", "/v1/agent/on/s1/maintenance?enable=true"),
       ({ body }) => !body.includes("does not answer"),
@@ -139,10 +139,10 @@ describe("our client agent under three real Consul servers", { skip }, () => {
     assert.match(refused.body, /"s1" is an original Consul/);
     assert.equal((await client.request("GET", "/v1/health/since")).status, 501);
     assert.equal((await client.request("PUT", "/v1/agent/on/ours/maintenance?enable=false")).status, 200);
-    assert.match((await server().consul(["checks", "list"])).stderr, /this agent does not know the request/);
+    assert.match((await server().consul(["checks", "list"])).stderr, /this agent does not support the request/);
   });
 
-  it("routes that only our servers have answer 501, and their servers are not asked", async () => {
+  it("a client of Consul servers returns 501 for Proconsul-only routes without sending an RPC", async () => {
     for (const path of ["/v1/changes", "/v1/health/since", "/v1/operator/snapshot-schedule"]) {
       const { status, body } = await client.request("GET", path);
       assert.match(`${status} ${body}`, /^501 .*: s\d runs Consul/s, path);
@@ -150,7 +150,7 @@ describe("our client agent under three real Consul servers", { skip }, () => {
     for (const each of servers) assert.doesNotMatch(each.output, /can't find (?:method|service)/);
   });
 
-  it("keys, sessions, locks and transactions go through us", async () => {
+  it("a Proconsul client forwards KV, session, lock and transaction requests to Consul servers", async () => {
     assert.equal((await theirs("kv", "put", "a", "1")).stdout, "Success! Data written to: a\n");
     assert.equal((await server().request("GET", "/v1/kv/a?raw")).body, "1");
     const { ID } = JSON.parse((await client.request("PUT", "/v1/session/create", '{"LockDelay": "0s", "TTL": "30s"}')).body);
@@ -164,14 +164,14 @@ describe("our client agent under three real Consul servers", { skip }, () => {
     assert.equal((await client.request("PUT", `/v1/session/destroy/${ID}`)).status, 200);
   });
 
-  it("a blocking query at us wakes by a write at them", async () => {
+  it("a blocking query on a Proconsul client wakes on a write to a Consul server", async () => {
     const first = await client.request("GET", "/v1/kv/a");
     const waiting = client.request("GET", `/v1/kv/a?index=${first.headers["x-consul-index"]}&wait=60s`);
     await server().request("PUT", "/v1/kv/a", "9");
     assert.equal(JSON.parse((await waiting).body)[0].Value, "OQ==");
   });
 
-  it("their snapshot is saved through us, and restored through us", async () => {
+  it("a Proconsul client forwards snapshot save and restore to Consul servers", async () => {
     const file = join(folder, "backup.snap");
     assert.match((await theirs("snapshot", "save", file)).stdout, /^Saved and verified snapshot to index \d+\n$/);
     assert.match((await client.consul(["snapshot", "inspect", file])).stdout, /^ID {11}\d+-\d+-\d+\n/);
@@ -183,7 +183,7 @@ describe("our client agent under three real Consul servers", { skip }, () => {
     assert.match((await theirs("snapshot", "restore", broken)).stderr, /failed to decompress snapshot: gzip: invalid header/);
   });
 
-  it("one server dies, the leader: reads and writes through us go on", async () => {
+  it("reads and writes through a Proconsul client resume after the Consul leader is killed", async () => {
     const leader = await until<string>(client, "/v1/status/leader", (address) => address !== "");
     const at = servers.findIndex(({ address }) => leader === `${address}:8300`);
     const [killed] = servers.splice(at, 1) as [RunningAgent];
@@ -203,7 +203,7 @@ describe("our client agent under three real Consul servers", { skip }, () => {
     await until<Check[]>(client, `/v1/health/node/s${at + 1}`, (checks) => serfHealth(checks) === "critical");
   });
 
-  it("our client gives stale DNS answers while their servers are paused", needsDig, async () => {
+  it("a Proconsul client serves stale DNS answers while its Consul servers are paused", needsDig, async () => {
     const shows = (name: string, pattern: RegExp) =>
       insist(
         () => client.dig(name),
@@ -221,7 +221,7 @@ describe("our client agent under three real Consul servers", { skip }, () => {
     await shows("web.service.consul", fresh);
   });
 
-  it("our client leaves by their command, and is gone from their catalog", async () => {
+  it("Consul's `consul leave` stops a Proconsul client and removes it from the Consul servers' catalog", async () => {
     assert.equal((await theirs("leave")).stdout, "Graceful leave complete\n");
     await until<{ Node: string }[]>(server(), "/v1/catalog/nodes", (nodes) => nodes.every(({ Node }) => Node !== "ours"));
     assert.equal((await client.ended()).code, 0);

@@ -27,12 +27,12 @@ describe("proconsul/client against the real Consul", { skip: "missing" in found 
   for (const name of caseNames) it(name, () => runCase(name, address));
 
   for (const [name, run] of Object.entries(cases))
-    it(`fetch ${name}`, async () => {
+    it(`${name} (against Consul)`, async () => {
       using site = createSite(address);
       await run(site, address);
     });
 
-  it("shares its locks with consul lock", async () => {
+  it("lock() of proconsul/client excludes Consul's `consul lock` on the same key until it is released", async () => {
     const command = (timeout: string) =>
       runPeer(path, ["lock", `-http-addr=${address}`, `-timeout=${timeout}`, "job", "echo held"]);
     const work = () => assert.rejects(command("10ms"), /timeout during lock acquisition/);

@@ -78,9 +78,10 @@ async function imports(from: RunningAgent): Promise<void> {
 }
 
 describe("config entries with the real Consul", { skip: "missing" in peer && peer.missing, concurrency: true }, () => {
-  it("a real secondary writes to our primary, and copies it", () => replicates({ primary: consulPath, secondary: real }));
+  it("a Consul secondary forwards config entry writes to a Proconsul primary and replicates them", () =>
+    replicates({ primary: consulPath, secondary: real }));
 
-  it("ours writes to a real primary, copies it, and reads its snapshot", () =>
+  it("Proconsul forwards config entries to a Consul primary, replicates them, and restores its snapshot", () =>
     replicates({ primary: real, secondary: consulPath }, async ({ primary, secondary }) => {
       assert.match(await answer(501, secondary, "DELETE config/ingress-gateway/in?cas=1"), /servers are Consul 1.8/);
       await forwardsWithoutLocalToken(secondary);

@@ -23,9 +23,9 @@ function keysOf(source: string, struct: string, prefix: string): readonly string
     });
 }
 
-describe("the keys of Consul 1.8.7", () => {
+describe("the configuration keys of Consul 1.8.7", () => {
   const found = findGoSource("agent/config/config.go");
-  it("are all in our table", { skip: "missing" in found && found.missing }, () => {
+  it("configKeys contains every configuration key of Consul 1.8.7", { skip: "missing" in found && found.missing }, () => {
     assert.ok("path" in found);
     const keys = keysOf(readFileSync(found.path, "utf8"), "Config", "");
     assert.ok(keys.length > 250, `only ${keys.length} keys were read`);

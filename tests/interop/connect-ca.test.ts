@@ -54,8 +54,16 @@ async function verifyLeaf(agent: RunningAgent, service: string, roots: readonly 
 
 describe("the certificate authority", { skip, concurrency: true }, () => {
   for (const [title, primaryPath, secondaryPath] of [
-    ["a real secondary datacenter follows our rotation, and then moves to us", consulPath, realPath],
-    ["our secondary datacenter follows a real rotation, and the primary moves to us", realPath, consulPath],
+    [
+      "a Consul secondary follows a Proconsul primary's Connect CA rotation, and its CA migrates by snapshot",
+      consulPath,
+      realPath,
+    ],
+    [
+      "a Proconsul secondary follows a Consul primary's Connect CA rotation, and that CA migrates by snapshot",
+      realPath,
+      consulPath,
+    ],
   ] as const)
     it(title, async () => {
       const primary = await start(primaryPath);

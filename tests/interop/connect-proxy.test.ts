@@ -42,12 +42,12 @@ async function callThroughAll(address: string): Promise<void> {
 }
 
 describe("mutual TLS with Consul's proxy", { skip: "missing" in found && found.missing }, () => {
-  it("works in both directions under our agent", async () => {
+  it("Connect mutual TLS works to and from Consul's proxy, with a Proconsul agent", async () => {
     await using agent = (await startMesh()).agent;
     await callThroughAll(agent.url!);
   });
 
-  it("works in both directions under Consul's agent", async () => {
+  it("Connect mutual TLS works to and from Consul's proxy, with a Consul agent", async () => {
     const args = ["-dev", "-hcl=ports { grpc = -1 }", "-hcl=disable_update_check = true"];
     const agent = await RunningAgent.start({ command: real, args, ready: /member joined, marking health alive/ });
     await callThroughAll(`127.0.0.1:${agent.ports.http}`).finally(() => agent.stop());

@@ -85,7 +85,7 @@ const serverTags = (port: number) => ({
 });
 
 describe("our pool and RPC port with real Consul agents", { skip }, () => {
-  it("a member of ours in a real server's pool is registered with a passing serfHealth, and gone when it leaves", async () => {
+  it("a Consul server registers a Proconsul gossip member as passing, and deregisters it when it leaves", async () => {
     const server = await realConsul("server", `${network}.81.1`, "-server", "-bootstrap-expect=1");
     const { pool, log } = await ownPool(`${network}.81.2`, { tags: clientTags });
     try {
@@ -115,7 +115,7 @@ describe("our pool and RPC port with real Consul agents", { skip }, () => {
     }
   });
 
-  it("our client calls a real server: Status, KVS and Catalog answer", async () => {
+  it("RpcClient calls the Status, KVS and Catalog methods of a Consul server", async () => {
     const server = await realConsul("server", `${network}.82.1`, "-server", "-bootstrap-expect=1");
     const to = { host: `${network}.82.1`, port: server.serverPort };
     const client = new RpcClient(realPorts("client"));
@@ -138,7 +138,7 @@ describe("our pool and RPC port with real Consul agents", { skip }, () => {
     }
   });
 
-  it("a real client agent takes us for its server: joins our pool, finds our port, and gets its answers", async () => {
+  it("createRpcServer() serves a Consul client agent that discovers it by gossip", async () => {
     const calls: string[] = [];
     const ports = realPorts("server");
     const answer =

@@ -35,8 +35,8 @@ function assertExplained(missing: readonly string[], form: RegExp): void {
   assert.deepEqual([...new Set(missing)].sort(), explained.sort());
 }
 
-describe("the tables of Consul 1.8.7", { skip }, () => {
-  it("routes, with their methods", async () => {
+describe("coverage of Consul 1.8.7's routes, RPC methods and commands", { skip }, () => {
+  it("every HTTP route and method of Consul 1.8.7 is implemented or documented as left out", async () => {
     // Without a token, no request changes the agent.
     await using agent = await createAgent({ config: { ...aclConfig, connect: { enabled: true } } });
     const rows = rowsIn("agent", /registerEndpoint\("([^"]+)", \[\]string\{(.*?)\}/g);
@@ -50,7 +50,7 @@ describe("the tables of Consul 1.8.7", { skip }, () => {
     assertExplained(missing, /^\/v1\//);
   });
 
-  it("methods of the server port", async () => {
+  it("every RPC method of Consul 1.8.7 is implemented or documented as left out", async () => {
     await using agent = await createAgent({ config: aclConfig });
     const { streams, clock } = createRuntime();
     const limits = { clock, timeout: 60_000 };
@@ -66,7 +66,7 @@ describe("the tables of Consul 1.8.7", { skip }, () => {
     assertExplained(missing, /^\w+\.\w+$/);
   });
 
-  it("commands, with their flags", async () => {
+  it("every CLI command and flag of Consul 1.8.7 is implemented or documented as left out", async () => {
     const imports = rowsIn("command", /(\w*) ?"github.com\/hashicorp\/consul\/(command\/(?:.*\/)?([\w-]+))"/g);
     const folders = new Map(imports.map(([alias, folder, name]) => [alias || name, folder]));
     const rows = rowsIn("command", /Register\("([^"]+)"[\s\S]*?return (\w+)\.New/g);

@@ -41,7 +41,7 @@ async function stateOf(agent: RunningAgent) {
 }
 
 describe("a client's data directory", { skip }, () => {
-  it("serves both programs in turn, and what one has removed does not come back at the other", async (test) => {
+  it("Consul and Proconsul alternate on one client data directory, keeping registrations and removals", async (test) => {
     const args = ["-node=c", `-data-dir=${temporaryFolder()}`, "-hcl=enable_central_service_config = false"];
     let state: Awaited<ReturnType<typeof stateOf>> = { services: {}, checks: [] };
     for (const [command, added, removed] of [

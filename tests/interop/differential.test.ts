@@ -39,7 +39,7 @@ const files = readdirSync(cases)
   .filter((name) => name.endsWith(".txt"))
   .sort();
 
-describe("our agent and Consul 1.8.7, asked the same", { skip }, () => {
+describe("differential tests against Consul 1.8.7", { skip }, () => {
   let theirs: Side;
   let ours: Side;
   let likeness: Likeness;
@@ -57,7 +57,7 @@ describe("our agent and Consul 1.8.7, asked the same", { skip }, () => {
   });
   after(() => Promise.all([theirs?.agent.stop(), ours?.agent.stop()]));
 
-  it("start: what the log tells, it tells in Consul's words, and in its order", async () => {
+  it("the agent's startup log uses Consul's messages, in Consul's order", async () => {
     // Our server is alone and need not wait for a heartbeat, so its election happens while its
     // listeners start. News of members and of the leader comes by gossip, and DNS starts on UDP and
     // TCP at the same time. So the order between these parts is random.
@@ -90,7 +90,7 @@ describe("our agent and Consul 1.8.7, asked the same", { skip }, () => {
 
   for (const file of files)
     for (const { title, steps } of readSteps(file, readFileSync(join(cases, file), "utf8")))
-      it(`${file.slice(0, -4)}: ${title} (${steps.length} steps)`, async () => {
+      it(`Proconsul matches Consul in ${file.slice(0, -4)}: ${title} (${steps.length} steps)`, async () => {
         const flaws: string[] = [];
         for (const step of steps) {
           const difference = await compare(step);

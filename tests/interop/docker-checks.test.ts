@@ -48,7 +48,7 @@ async function observe(command: string) {
   return observed;
 }
 
-it("Docker checks ask the daemon and judge its answers as those of Consul 1.8.7 do", { skip }, async () => {
+it("Docker checks send the same daemon requests and report the same results as in Consul 1.8.7", { skip }, async () => {
   const [theirs, ours] = await Promise.all([observe("path" in found ? found.path : ""), observe(consulPath)]);
   assert.equal(theirs.results[0], "passing: output of 0");
   assert.deepEqual(ours, theirs);

@@ -83,7 +83,7 @@ async function shows(agent: RunningAgent, args: readonly string[], wanted: RegEx
 
 const bothAlive = /^a1\.dc1 .* alive .* dc1 [\s\S]*^b1\.dc2 .* alive .* dc2 /m;
 
-describe("a datacenter of ours and one of real Consul servers", { skip }, () => {
+describe("WAN federation of a Proconsul and a Consul datacenter", { skip }, () => {
   let ours: Datacenter;
   let real: Datacenter;
   /** Each datacenter is asked about the other. */
@@ -105,14 +105,14 @@ describe("a datacenter of ours and one of real Consul servers", { skip }, () => 
     await ours?.agent.stop();
   });
 
-  it("list each other, themselves first", async () => {
+  it("federated Proconsul and Consul servers list both datacenters, the local one first", async () => {
     for (const [{ agent, name }, other] of directions()) {
       assert.equal(await cli(agent, "catalog", "datacenters"), `${name}\n${other.name}\n`);
       assert.match((await agent.consul(["members", "-wan"])).stdout, bothAlive);
     }
   });
 
-  it("know where each other's servers are", async () => {
+  it("federated Proconsul and Consul servers report each other's WAN coordinates", async () => {
     for (const { agent } of [ours, real]) {
       await shows(
         agent,
@@ -134,7 +134,7 @@ describe("a datacenter of ours and one of real Consul servers", { skip }, () => 
     }
   });
 
-  it("write and read each other's keys", async () => {
+  it("federated Proconsul and Consul datacenters write, read and delete each other's keys", async () => {
     for (const [{ agent }, to] of directions()) {
       assert.equal(await body(agent.request("GET", `/v1/kv/none?dc=${to.name}`)), "");
       assert.equal(
@@ -151,7 +151,7 @@ describe("a datacenter of ours and one of real Consul servers", { skip }, () => 
     }
   });
 
-  it("wake blocking queries across", async () => {
+  it("blocking queries wake across federated Proconsul and Consul datacenters", async () => {
     for (const [{ agent }, to] of directions()) {
       await to.agent.request("PUT", "/v1/kv/wake", "1");
       const first = await agent.request("GET", `/v1/kv/wake?dc=${to.name}`);
@@ -163,7 +163,7 @@ describe("a datacenter of ours and one of real Consul servers", { skip }, () => 
     }
   });
 
-  it("lock and run transactions across", async () => {
+  it("sessions, locks and transactions work across federated Proconsul and Consul datacenters", async () => {
     for (const [{ agent }, to] of directions()) {
       const where = `dc=${to.name}`;
       const create = JSON.stringify({ Node: to.server, LockDelay: "0s", TTL: "60s" });
@@ -181,7 +181,7 @@ describe("a datacenter of ours and one of real Consul servers", { skip }, () => 
     }
   });
 
-  it("find each other's services, over HTTP and DNS", needsDig, async () => {
+  it("federated Proconsul and Consul datacenters discover each other's services over HTTP and DNS", needsDig, async () => {
     for (const [{ agent }, to] of directions()) {
       const service = { Name: "web", Port: 80, Tags: ["v1"], Check: { TTL: "1h", Status: "passing" } };
       assert.equal((await to.agent.request("PUT", "/v1/agent/service/register", JSON.stringify(service))).status, 200);
@@ -203,7 +203,7 @@ describe("a datacenter of ours and one of real Consul servers", { skip }, () => 
     }
   });
 
-  it("fail over to each other, and execute each other's prepared queries", needsDig, async () => {
+  it("prepared queries execute and fail over across federated Proconsul and Consul datacenters", needsDig, async () => {
     for (const [{ agent, name }, to] of directions()) {
       const Service = `only-${to.name}`;
       for (const ID of ["a", "b"]) {
@@ -236,7 +236,7 @@ describe("a datacenter of ours and one of real Consul servers", { skip }, () => 
     }
   });
 
-  it("register nodes in each other's catalog", async () => {
+  it("federated Proconsul and Consul datacenters register nodes in each other's catalog", async () => {
     for (const [{ agent }, to] of directions()) {
       const node = JSON.stringify({ Datacenter: to.name, Node: "outside", Address: "192.0.2.9" });
       assert.equal(await body(agent.request("PUT", "/v1/catalog/register", node)), "true");
@@ -245,7 +245,7 @@ describe("a datacenter of ours and one of real Consul servers", { skip }, () => 
     }
   });
 
-  it("show each other's catalog as it shows itself, to the byte", async () => {
+  it("reads with ?dc between Proconsul and Consul datacenters return the same responses as local reads", async () => {
     for (const [{ agent }, to] of directions()) {
       const { server } = to;
       for (const path of [
@@ -298,7 +298,7 @@ describe("a datacenter of ours and one of real Consul servers", { skip }, () => 
     }
   });
 
-  it("say who leads each other, and fire events there", async () => {
+  it("leader queries and user events are forwarded between Proconsul and Consul datacenters", async () => {
     for (const [{ agent }, to] of directions()) {
       const address = `${to.agent.address}:8300`;
       assert.equal(await agent.json(`/v1/status/leader?dc=${to.name}`), address);
@@ -316,7 +316,7 @@ describe("a datacenter of ours and one of real Consul servers", { skip }, () => 
     }
   });
 
-  it("make snapshots of each other", async () => {
+  it("`consul snapshot save -datacenter` works in both directions between Proconsul and Consul", async () => {
     for (const [{ agent }, to] of directions()) {
       const file = join(temporaryFolder(), "s");
       assert.match(
@@ -326,7 +326,7 @@ describe("a datacenter of ours and one of real Consul servers", { skip }, () => 
     }
   });
 
-  it("refuse in the same words", async () => {
+  it("Proconsul and Consul return the same responses to invalid cross-datacenter requests", async () => {
     const asked: readonly (readonly [method: string, path: string, body?: string])[] = [
       ["GET", "/v1/kv/x?dc=dc9"],
       ["PUT", "/v1/kv/x?dc=dc9", "x"],
@@ -360,7 +360,7 @@ describe("a datacenter of ours and one of real Consul servers", { skip }, () => 
     }
   });
 
-  it("forget one whose servers leave", async () => {
+  it("a Proconsul server drops a Consul datacenter after its last server leaves", async () => {
     assert.equal(await cli(real.agent, "leave"), "Graceful leave complete\n");
     await shows(ours.agent, ["members", "-wan"], /^b1\.dc2 .* left /m);
     await insist(
@@ -383,7 +383,7 @@ describe("a real Consul server that joins a datacenter of ours", { skip }, () =>
     await ours?.agent.stop();
   });
 
-  it("is joined with, and each answers for the other", async () => {
+  it("`consul join -wan` from a Consul server federates it with a Proconsul datacenter", async () => {
     assert.equal(
       await cli(real.agent, "join", "-wan", ours.agent.address),
       "Successfully joined cluster by contacting 1 nodes.\n",
@@ -400,7 +400,7 @@ describe("a real Consul server that joins a datacenter of ours", { skip }, () =>
       );
   });
 
-  it("is out of reach within seconds when it dies, and answers when it is back", async () => {
+  it("a Proconsul server reports a paused Consul datacenter as unreachable until it resumes", async () => {
     process.kill(real.agent.pid, "SIGSTOP");
     await shows(ours.agent, ["members", "-wan"], /^b1\.dc2 .* failed /m);
     let last = "";
@@ -421,7 +421,7 @@ describe("a real Consul server that joins a datacenter of ours", { skip }, () =>
     );
   });
 
-  it("may not bring a client into the pool of servers", async () => {
+  it("a Consul client cannot join the WAN pool, but reaches another datacenter through a Proconsul server", async () => {
     const client = await RunningAgent.start({
       command: consul,
       address: `${network}.62.3`,

@@ -91,7 +91,7 @@ describe("the official Go client", { concurrency }, () => {
     if ("missing" in consul) return skipAll(goPackage, consul.missing);
     for (const name of namesOf(tests.path)) {
       const differs = consul.path === consulPath ? knownFailures[name] : undefined;
-      it(`${goPackage}: ${name}${differs ? " fails only for a known difference" : ""}`, { skip }, async () => {
+      it(`Go client ${goPackage}: ${name}${differs ? " fails only for a known difference" : ""}`, { skip }, async () => {
         const { code, stdout, stderr } = await runWithAgent(tests.path, name, consul.path);
         if (differs) return differs(stdout);
         assert.ok(code === 0 && stdout.includes(`--- PASS: ${name} `), stdout + stderr);

@@ -122,16 +122,16 @@ describe("encrypted gossip of our agents and real ones", { skip }, () => {
   });
   after(() => Promise.all(all().map((kept) => kept?.agent.stop())));
 
-  it("each side's server lists the keys of both datacenters and of the WAN", async () => {
+  it("`consul keyring -list` on Proconsul and Consul servers lists the keys of both LANs and the WAN", async () => {
     for (const kept of [realServer, ourServer]) await lists(kept, old);
   });
 
-  it("each client refuses, in the same words", async () => {
+  it("`consul keyring -list` fails with the same error on Proconsul and Consul clients", async () => {
     for (const kept of [realClient, ourClient])
       assert.match(await keyring(kept, "-list"), /500 \(keyring operations must run against a server node\)/);
   });
 
-  it("a key installed and used at ours, the old one removed at theirs: all four have it, in their files too", async () => {
+  it("a gossip key rotation begun on Proconsul and finished on Consul updates every agent's keyring file", async () => {
     await says(ourServer, (said) => said === "==> Installing new gossip encryption key...\n", `-install=${fresh}`);
     await lists(realServer, old, fresh);
     await says(ourServer, (said) => said === "==> Changing primary gossip encryption key...\n", `-use=${fresh}`);
@@ -149,7 +149,7 @@ describe("encrypted gossip of our agents and real ones", { skip }, () => {
     );
   });
 
-  it("the reverse: installed and used at theirs, removed at ours, answers relayed", async () => {
+  it("a gossip key rotation with -relay-factor, begun on Consul and finished on Proconsul, reaches every agent", async () => {
     await says(realServer, (said) => /^==> Installing[^\n]*\n$/.test(said), `-install=${last}`, "-relay-factor=1");
     await says(realServer, (said) => /^==> Changing[^\n]*\n$/.test(said), `-use=${last}`);
     await says(ourServer, (said) => /^==> Removing[^\n]*\n$/.test(said), `-remove=${fresh}`, "-relay-factor=1");
@@ -157,7 +157,7 @@ describe("encrypted gossip of our agents and real ones", { skip }, () => {
     for (const kept of all()) assert.deepEqual(keysIn(kept, "local"), [last]);
   });
 
-  it("killed, ours come back with the keys of their files, whatever -encrypt says, and warn", async () => {
+  it("a restarted agent prefers its keyring file to an outdated -encrypt key, and logs a warning", async () => {
     await Promise.all([ourServer.agent.stop(), ourClient.agent.stop()]);
     ourServer = await begin(consulPath, "os", ourServer.args, ourServer);
     ourClient = await begin(consulPath, "oc", ourClient.args, ourClient);
@@ -171,7 +171,7 @@ describe("encrypted gossip of our agents and real ones", { skip }, () => {
     await lists(ourServer, last);
   });
 
-  it("a real agent starts over the folder of ours, and ours over a real one's", async () => {
+  it("Consul and Proconsul clients join encrypted gossip with each other's keyring files", async () => {
     await Promise.all([ourClient.agent.stop(), realClient.agent.stop()]);
     const swap = (kept: Kept): readonly string[] => kept.args.filter((arg) => !arg.startsWith("-encrypt"));
     const theirs = await begin(consul, "oc", swap(ourClient), ourClient);
@@ -185,7 +185,7 @@ describe("encrypted gossip of our agents and real ones", { skip }, () => {
     ["with another key", [`-encrypt=${old}`], /No installed keys could decrypt the message/],
     ["without a key", [], /Remote state is encrypted and encryption is not configured/],
   ] as const)
-    it(`an agent ${title} is refused by either side, and both say why`, async () => {
+    it(`encrypted Proconsul and Consul pools reject an agent ${title}, and both ends report the reason`, async () => {
       for (const [command, server] of [
         [consulPath, realServer],
         [consul, ourServer],
@@ -207,8 +207,8 @@ describe("encrypted gossip of our agents and real ones", { skip }, () => {
     });
 });
 
-describe("encryption enabled on a running cluster of both kinds", { skip }, () => {
-  it("agent by agent, in Consul's three steps: nobody is ever lost", async () => {
+describe("enabling gossip encryption on a running mixed cluster", { skip }, () => {
+  it("gossip encryption is enabled on a mixed cluster in Consul's three rolling steps without losing a member", async () => {
     const plain = ["-hcl=encrypt_verify_incoming = false encrypt_verify_outgoing = false"];
     const sending = ["-hcl=encrypt_verify_incoming = false encrypt_verify_outgoing = true"];
     const server = ["-server", "-bootstrap"];

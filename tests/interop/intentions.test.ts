@@ -64,7 +64,7 @@ async function imports(from: RunningAgent): Promise<void> {
 }
 
 describe("intentions with the real Consul", { skip: "missing" in peer && peer.missing, concurrency: true }, () => {
-  it("a real secondary copies each change, takes permissions for a denial, and sees no source in a peer", () =>
+  it("a Consul secondary replicates Proconsul's intentions, with L7 permissions as deny and no peer sources", () =>
     federated([consulPath, real], async (primary, secondary) => {
       await answer(200, primary, `PUT ${exact}`, { Action: "allow" });
       await comesToHave(secondary, "web allow * deny");
@@ -81,7 +81,7 @@ describe("intentions with the real Consul", { skip: "missing" in peer && peer.mi
       await comesToHave(secondary, "api allow");
     }));
 
-  it("ours writes by names to a real primary, copies it, and reads its snapshot", () =>
+  it("Proconsul writes intentions by name to a Consul primary, replicates them, and restores its snapshot", () =>
     federated([real, consulPath], async (primary, secondary) => {
       for (const Action of ["deny", "allow"]) {
         const headers = { "X-Consul-Token": managementSecret };

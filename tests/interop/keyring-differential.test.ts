@@ -7,10 +7,10 @@ const skip = "missing" in found ? found.missing : false;
 if (skip !== false) console.log(`SKIPPED: ${skip}`);
 const consul = "path" in found ? found.path : "";
 
-describe("keyrings of our agent and Consul 1.8.7, asked the same", { skip }, () => {
+describe("keyring differential tests against Consul 1.8.7", { skip }, () => {
   const agents = askBoth({ consul, cases: "encrypted/keyring.txt", flags: ["-encrypt=tbLJg26ZJyJ9pK3qhc9jig=="] });
 
-  it("neither says the key, in its log or of itself", async () => {
+  it("neither Proconsul nor Consul exposes the gossip key in its log or in /v1/agent/self", async () => {
     for (const agent of agents()) {
       const { body } = await agent.request("GET", "/v1/agent/self");
       assert.doesNotMatch(body + agent.output, /tbLJg26ZJyJ9pK3qhc9jig/);

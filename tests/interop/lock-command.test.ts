@@ -9,7 +9,7 @@ import { findPeer } from "./peers.ts";
 const found = findPeer("consul");
 const real = "path" in found ? found.path : "";
 
-describe("consul lock beside the real one", { skip: "missing" in found && found.missing, concurrency: 3 }, () => {
+describe("`consul lock` competing with Consul's CLI", { skip: "missing" in found && found.missing, concurrency: 3 }, () => {
   let agent: RunningAgent;
   before(async () => {
     agent = await RunningAgent.start({ command: real, args: ["-dev"], ready: /Synced node info/ });
@@ -20,14 +20,14 @@ describe("consul lock beside the real one", { skip: "missing" in found && found.
   const hold = (args: readonly string[], program: string) =>
     startLock(agent, ["-pass-stdin", ...args, "echo ready; cat"], program);
 
-  it("Consul's command gets a lock that ours has lost only after our child has ended", async () => {
+  it("Consul's `consul lock` acquires a lock that Proconsul's lost only after the old child process has exited", async () => {
     using first = startLock(agent, ["-name=lost", "lost", stubborn]);
     using next = startLock(agent, ["lost", successorOf((await first.working()).pid)], real);
     await destroySession(agent, "lost");
     assert.deepEqual([(await first.closed).code, (await next.closed).output], [1, "alone\n"]);
   });
 
-  it("our command takes the slot of Consul's after its lock-delay, in which that one stops its child", async () => {
+  it("`consul lock -n` takes a semaphore slot that Consul's CLI lost only after the old child has exited", async () => {
     using other = hold(["-n=2", "delayed"], consulPath);
     await other.printed(/ready/);
     using first = startLock(agent, ["-n=2", "-name=delayed", "delayed", `exec ${stubborn}`], real);
@@ -44,7 +44,7 @@ describe("consul lock beside the real one", { skip: "missing" in found && found.
       ["Proconsul", consulPath, real],
       ["Consul", real, consulPath],
     ] as const)
-      it(`a ${kind} that ${owner} holds keeps the other program out until it is released`, async () => {
+      it(`a ${kind} held by ${owner}'s consul lock blocks the other implementation until it is released`, async () => {
         const args = [`-n=${limit}`, `${kind}/${owner}`];
         using other = limit > 1 ? hold(args, waiter) : undefined;
         await other?.printed(/ready/);

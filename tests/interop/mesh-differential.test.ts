@@ -106,7 +106,7 @@ function flawOf(step: Step, { isPool, likeness }: Comparison, [theirs, ours]: re
   return likeness.flaw(step, plain(theirs), plain(ours));
 }
 
-describe("the mesh of our agents and of Consul 1.8.7, asked the same", { skip }, () => {
+describe("service mesh differential tests against Consul 1.8.7", { skip }, () => {
   let comparisons: readonly Comparison[];
   before(async () => {
     comparisons = await Promise.all([compared("our server", false, [alone(real), alone(consulPath)]), ...pools()]);
@@ -127,7 +127,7 @@ describe("the mesh of our agents and of Consul 1.8.7, asked the same", { skip },
   const files = readdirSync(cases).filter((name) => new RegExp(process.env["MESH_CASES"] ?? "").test(name));
   for (const file of files.sort())
     for (const { title, steps } of readSteps(file, readFileSync(join(cases, file), "utf8")))
-      it(`${file.slice(0, -4)}: ${title} (${steps.length} steps)`, async () => {
+      it(`Proconsul matches Consul in mesh/${file.slice(0, -4)}: ${title} (${steps.length} steps)`, async () => {
         const flaws: string[] = [];
         for (const step of steps) flaws.push(...(await flawsOf(step)));
         assert.ok(flaws.length === 0, `\n${flaws.join("\n")}`);

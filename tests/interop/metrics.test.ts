@@ -228,7 +228,7 @@ async function failedCall(metrics: CountedMetrics): Promise<void> {
 
 const pause = (millis: number): Promise<void> => new Promise((resolve) => void setTimeout(resolve, millis));
 
-describe("the numbers of three servers and a client", { skip }, () => {
+describe("metrics of three servers and a client, compared with Consul", { skip }, () => {
   const folder = temporaryFolder();
   const real = new Group({ command: consul, first: 1, folder });
   const ours = new Group({ command: undefined, first: 11, folder });
@@ -261,7 +261,7 @@ describe("the numbers of three servers and a client", { skip }, () => {
   after(() => Promise.all([real.stop(), ours.stop()]));
 
   for (const role of roles) {
-    it(`a ${role} of ours shows every name, of the same kind and with the same labels, that a ${role} of Consul 1.8.7 always shows`, () => {
+    it(`a ${role} emits every metric that a Consul 1.8.7 ${role} always emits, with the same type and labels`, () => {
       assert.deepEqual(ours.missing(role), []);
       const unseen = real.missing(role);
       assert.ok(
@@ -271,7 +271,7 @@ describe("the numbers of three servers and a client", { skip }, () => {
     });
   }
 
-  it("ours have every name, of the same kind and with the same labels, that one of Consul 1.8.7 showed besides", () => {
+  it("every metric that Consul 1.8.7 emits under a workload exists in Proconsul or is a listed difference", () => {
     const isOurs = (shown: string): boolean => known.has(shown) || roles.some((role) => ours.names[role].has(shown));
     const isDeclared = (shown: string): boolean => differences.some(([name]) => name.test(shown.split(" ")[1] ?? ""));
     const shown = new Set(roles.flatMap((role) => [...real.names[role]]));

@@ -47,7 +47,7 @@ describe("a real Consul client agent under our server", { skip }, () => {
     await ours?.stop();
   });
 
-  it("both list both members", async () => {
+  it("a Proconsul server and a Consul client list each other as alive members", async () => {
     for (const agent of [ours, real]) {
       const both = /\nours +127\.0\.0\.1:\d+ +alive +server +1\.21\.4 .*\nreal +127\.0\.0\.1:\d+ +alive +client +1\.8\.7 /;
       await insist(
@@ -57,7 +57,7 @@ describe("a real Consul client agent under our server", { skip }, () => {
     }
   });
 
-  it("a service registered at the real client is found through us", needsDig, async () => {
+  it("a service registered on a Consul client is found through a Proconsul server by HTTP and DNS", needsDig, async () => {
     const definition = JSON.stringify({ Name: "web", Port: 80, Tags: ["v1"], Check: { TTL: "1h", Status: "passing" } });
     assert.equal((await real.request("PUT", "/v1/agent/service/register", definition)).status, 200);
     await until<unknown[]>(ours, "/v1/health/service/web?passing", (instances) => instances.length > 0);
@@ -65,7 +65,7 @@ describe("a real Consul client agent under our server", { skip }, () => {
     assert.equal(await real.dig("v1.web.service.consul", "SRV", "+short"), "1 1 80 real.node.dc1.consul.\n");
   });
 
-  it("keys written at either are read at the other", async () => {
+  it("keys written on a Consul client or its Proconsul server are readable on both", async () => {
     const put = await run(consul, ["kv", "put", `-http-addr=127.0.0.1:${real.ports.http}`, "from/real", "1"]);
     assert.equal(put.stdout, "Success! Data written to: from/real\n");
     await ours.consul(["kv", "put", "from/ours", "2"]);
@@ -74,14 +74,14 @@ describe("a real Consul client agent under our server", { skip }, () => {
     }
   });
 
-  it("a blocking query at the real client wakes by a write at us", async () => {
+  it("a blocking query on a Consul client wakes on a write to its Proconsul server", async () => {
     const first = await real.request("GET", "/v1/kv/from/ours");
     const waiting = real.request("GET", `/v1/kv/from/ours?index=${first.headers["x-consul-index"]}&wait=30s`);
     await ours.request("PUT", "/v1/kv/from/ours", "3");
     assert.equal(JSON.parse((await waiting).body)[0].Value, "Mw==");
   });
 
-  it("a lock taken through the real client holds against us", async () => {
+  it("a lock acquired through a Consul client excludes a session on its Proconsul server", async () => {
     const { ID: held } = JSON.parse((await real.request("PUT", "/v1/session/create", '{"LockDelay":"0s"}')).body);
     const { ID: other } = JSON.parse((await ours.request("PUT", "/v1/session/create", '{"LockDelay":"0s"}')).body);
     assert.equal((await real.request("PUT", `/v1/kv/lead?acquire=${held}`, "a")).body.trim(), "true");
@@ -90,7 +90,7 @@ describe("a real Consul client agent under our server", { skip }, () => {
     assert.equal((await ours.request("PUT", `/v1/kv/lead?acquire=${other}`, "b")).body.trim(), "true");
   });
 
-  it("an event fired at either is heard at both, in one order", async () => {
+  it("user events fired on a Consul client or a Proconsul server reach both in the same order", async () => {
     const fired = await run(consul, ["event", `-http-addr=127.0.0.1:${real.ports.http}`, "-name=news", "from real"]);
     assert.match(fired.stdout, /^Event ID: /);
     const heard = (agent: RunningAgent, count: number) =>
@@ -105,7 +105,7 @@ describe("a real Consul client agent under our server", { skip }, () => {
     );
   });
 
-  it("a command is run on both, whichever program asks which agent", async () => {
+  it("`consul exec` runs on both Proconsul and Consul agents, from either CLI through either agent", async () => {
     for (const command of [consul, consulPath])
       for (const agent of [ours, real]) {
         const args = ["exec", "-wait=2s", `-http-addr=127.0.0.1:${agent.ports.http}`, "echo at work; echo aloud >&2; exit 3"];
@@ -131,7 +131,7 @@ describe("a real Consul client agent under our server", { skip }, () => {
       }
   });
 
-  it("both programs hold slots of one semaphore, and a third waits for either", async () => {
+  it("`consul lock -n=2` of Proconsul and of Consul hold slots of one semaphore at the same time", async () => {
     const folder = temporaryFolder();
     const lock = (command: string, agent: RunningAgent, script: string) =>
       run(command, ["lock", `-http-addr=127.0.0.1:${agent.ports.http}`, "-n=2", "slots", script]);
@@ -154,7 +154,7 @@ describe("a real Consul client agent under our server", { skip }, () => {
     );
   });
 
-  it("the real client leaves, and its node goes from our catalog", async () => {
+  it("a Proconsul server removes a Consul client from the catalog when it leaves", async () => {
     const left = await run(consul, ["leave", `-http-addr=127.0.0.1:${real.ports.http}`]);
     assert.equal(left.stdout, "Graceful leave complete\n");
     await until<{ Node: string }[]>(ours, "/v1/catalog/nodes", (nodes) => nodes.map(({ Node }) => Node).join() === "ours");

@@ -121,7 +121,7 @@ class Application {
   }
 }
 
-describe("the servers of a Consul cluster under load", { skip }, () => {
+describe("migration of a Consul cluster's servers under load", { skip }, () => {
   let servers: readonly RunningAgent[] = [];
   let client: RunningAgent;
   let application: Application;
@@ -200,7 +200,7 @@ describe("the servers of a Consul cluster under load", { skip }, () => {
     for (const agent of [client, ...servers]) await agent?.stop();
   });
 
-  it("are examined by `consul migrate check`", async () => {
+  it("`consul migrate check` reports what will migrate from a running Consul cluster", async () => {
     const { code, stdout } = await client.consul(["migrate", "check"]);
     assert.match(stdout, /servers of Consul 1\.8\.7 in dc1: 3\n/);
     assert.match(stdout, /Will move:\n {2}nodes: 5\n[\s\S]* {2}keys: 2\n {2}sessions: 2\n/);
@@ -208,7 +208,7 @@ describe("the servers of a Consul cluster under load", { skip }, () => {
     assert.equal(code, 0);
   });
 
-  it("are not prepared while they run, even with -force", async () => {
+  it("`consul migrate in` rejects the data directory of a running server, even with -force", async () => {
     assert.equal((await client.consul(["snapshot", "save", join(folder, "early.snap")])).code, 0);
     assert.match(
       (await migrate("in", "s1", "early.snap", "-force")).stderr,
@@ -218,7 +218,7 @@ describe("the servers of a Consul cluster under load", { skip }, () => {
     await application.progresses();
   });
 
-  it("move to Proconsul: nothing acknowledged is lost, and no answer is wrong", async () => {
+  it("`consul migrate in` moves loaded Consul servers to Proconsul without lost writes or wrong responses", async () => {
     await stopAndSave(servers, "moving.snap");
     const early = await Promise.all(names.map((name) => migrate("in", name, "early.snap", "-dry-run")));
     assert.ok(early.filter(({ stderr }) => /not the cluster's last state/.test(stderr)).length >= 2, "a majority refuses it");
@@ -227,7 +227,7 @@ describe("the servers of a Consul cluster under load", { skip }, () => {
     await expectUndisturbed("there");
   });
 
-  it("move back after their members, addresses, gossip key, tokens and CA have changed, and after a restore", async () => {
+  it("`consul migrate back` returns to Consul after a restore and changes of members, keys, tokens and CA", async () => {
     await application.stop();
     const [s1, s2, s3] = servers as [RunningAgent, RunningAgent, RunningAgent];
     const votersAre = (...places: number[]) =>
@@ -274,7 +274,7 @@ describe("the servers of a Consul cluster under load", { skip }, () => {
     assert.equal(JSON.parse(self.body).SecretID, SecretID);
   });
 
-  it("move to Proconsul a second time, and keep the logs of both earlier periods", async () => {
+  it("a second `consul migrate in` succeeds, and keeps the earlier Raft directories", async () => {
     await stopAndSave(servers, "again.snap");
     await migrateAll("in", laterPlaces, "again.snap");
     const folders = readdirSync(join(folder, "s1")).filter((name) => name.startsWith("raft"));
@@ -284,7 +284,7 @@ describe("the servers of a Consul cluster under load", { skip }, () => {
     await expectUndisturbed("again");
   });
 
-  it("refuse the mistakes of a move back", async () => {
+  it("`consul migrate back` rejects Consul's snapshot, a running or removed server, and a wrong directory", async () => {
     assert.match((await migrate("back", "s1", "moving.snap")).stderr, /was saved by Consul/);
     assert.match((await migrate("back", "s1", "back.snap", "-dry-run")).stderr, /in use by process/);
     assert.match((await migrate("back", "s3", "back.snap")).stderr, /is not among the servers/);

@@ -24,7 +24,7 @@ interface Instance {
   readonly Node: { readonly Node: string };
 }
 
-describe("a cluster of the original Consul", { skip }, () => {
+describe("migration of a Consul cluster, clients first", { skip }, () => {
   const folder = temporaryFolder();
   const serverAddress = `${network}.1`;
   let server: RunningAgent;
@@ -72,7 +72,7 @@ describe("a cluster of the original Consul", { skip }, () => {
   });
 
   for (const [at, name] of ["one", "two"].entries()) {
-    it(`its client ${name} is replaced by ours, and the service is resolvable all the while`, needsDig, async () => {
+    it(`a service stays resolvable while Consul client ${name} is replaced by Proconsul`, needsDig, async () => {
       const other = clients.get(name === "one" ? "two" : "one") as RunningAgent;
       let watching = true;
       const empty: string[] = [];
@@ -101,7 +101,7 @@ describe("a cluster of the original Consul", { skip }, () => {
     });
   }
 
-  it("its server is replaced by ours with all it held, to the byte", async () => {
+  it("a Proconsul server restored from a Consul server's snapshot returns the same keys, sessions and catalog", async () => {
     assert.equal((await server.request("PUT", "/v1/kv/a?flags=18446744073709551615", "1")).status, 200);
     const { ID } = JSON.parse((await server.request("PUT", "/v1/session/create", '{"Name": "s", "TTL": "3600s"}')).body);
     assert.equal((await server.request("PUT", `/v1/kv/lock?acquire=${ID}`, "held")).body.trim(), "true");
@@ -136,13 +136,17 @@ describe("a cluster of the original Consul", { skip }, () => {
       assert.deepEqual([path, withoutChangesSince18((await server.request("GET", path)).body)], [path, held.get(path)]);
   });
 
-  it("its clients find the new server, and their service is resolvable at every agent", needsDig, async () => {
-    await until<Instance[]>(server, "/v1/health/service/web?passing", (instances) => instances.length === 2);
-    for (const agent of [server, ...clients.values()])
-      assert.deepEqual((await agent.dig("web.service.consul", "+short")).trimEnd().split("\n").sort(), [
-        `${network}.2`,
-        `${network}.3`,
-      ]);
-    assert.equal((await (clients.get("one") as RunningAgent).request("PUT", "/v1/kv/b", "2")).status, 200);
-  });
+  it(
+    "clients reconnect after Proconsul replaces their Consul server, and their service resolves everywhere",
+    needsDig,
+    async () => {
+      await until<Instance[]>(server, "/v1/health/service/web?passing", (instances) => instances.length === 2);
+      for (const agent of [server, ...clients.values()])
+        assert.deepEqual((await agent.dig("web.service.consul", "+short")).trimEnd().split("\n").sort(), [
+          `${network}.2`,
+          `${network}.3`,
+        ]);
+      assert.equal((await (clients.get("one") as RunningAgent).request("PUT", "/v1/kv/b", "2")).status, 200);
+    },
+  );
 });

@@ -72,7 +72,9 @@ job "shop" {
 }`;
 
 describe("Nomad", () => {
-  it("runs a job that registers a service, and whose template follows a key and that service", { skip }, async (test) => {
+  it("Nomad runs a job on Proconsul that registers a service and renders a template from KV and the catalog", {
+    skip,
+  }, async (test) => {
     const { management, addressOf, start, manage, invite, createToken } = await secureCluster(test, 1);
     const folder = temporaryFolder();
     const client = await start(2, folder, [await invite(), "-node=worker"]);

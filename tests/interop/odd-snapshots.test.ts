@@ -60,14 +60,14 @@ describe("a snapshot with odd values", { skip }, () => {
   });
   after(() => Promise.all([ours?.stop(), real?.stop()]));
 
-  it("is restored by Proconsul exactly", async () => {
+  it("a snapshot with nulls and extreme values is restored unchanged by Proconsul", async () => {
     const state = () => Promise.all(exact.map((path) => ours.json(`/v1/${path}`)));
     const saved = await state();
     await snapshot(ours, "restore");
     assert.deepEqual(await state(), saved);
   });
 
-  it("is restored by Consul, without the nulls", async () => {
+  it("a Proconsul snapshot with nulls and extreme values is restored by Consul, without the nulls", async () => {
     await snapshot(real, "restore");
     const { Config } = (await real.json("/v1/config/proxy-defaults/global")) as { Config: object };
     assert.deepEqual(Config, { b: [1], c: {} });

@@ -11,7 +11,7 @@ const skip = "missing" in found ? found.missing : false;
 if (skip !== false) console.log(`SKIPPED: ${skip}`);
 
 describe("the OpenAPI document", { skip }, () => {
-  it("describes the answers of Consul 1.8.7 to the tour", async (test) => {
+  it("the responses of Consul 1.8.7 conform to the OpenAPI document", async (test) => {
     const file = join(temporaryFolder(), "config.json");
     writeFileSync(file, JSON.stringify({ ...tourConfig, disable_update_check: true }));
     const args = ["-dev", "-node=n1", "-grpc-port=-1", `-config-file=${file}`];

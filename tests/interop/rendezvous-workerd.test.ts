@@ -54,7 +54,7 @@ describe("the rendezvous server in a Durable Object", () => {
     };
   });
 
-  it("lets two agents meet, as the documentation lists it", async (test) => {
+  it("two agents join through the rendezvous guide's example worker in workerd", async (test) => {
     const listing = /\/\/ worker\.js\n(.*?)```/s.exec(readFileSync(join(root, "docs/guides/rendezvous.md"), "utf8"))?.[1];
     const host = await startWorkerd(folderWith(listing ?? assert.fail("no listing")));
     test.after(host.kill);

@@ -118,7 +118,7 @@ const check = {
 } as const;
 
 describe("our client agent's store over a real Consul server", { skip }, () => {
-  it("keys: written, listed, locked, waited for", async () => {
+  it("the client agent's store writes, lists, locks and watches keys on a Consul server", async () => {
     const { store, address, get, stop } = await setUp(`${network}.87.1`);
     try {
       assert.equal(await store.call(leaderCall), address);
@@ -185,7 +185,7 @@ describe("our client agent's store over a real Consul server", { skip }, () => {
     }
   });
 
-  it("the catalog: what we register Consul shows, and what it shows we read", async () => {
+  it("the client agent's store registers, queries and deregisters catalog entries on a Consul server", async () => {
     const { store, get, stop } = await setUp(`${network}.88.1`);
     try {
       assert.deepEqual(await store.write({ ...registration, service: web, checks: [check] }), { kind: "done" });
@@ -266,7 +266,7 @@ describe("our client agent's store over a real Consul server", { skip }, () => {
     }
   });
 
-  it("as a member of its pool we find it, are registered by it, and keep our services there in sync", async () => {
+  it("ClientCluster discovers a Consul server by gossip, and AntiEntropy syncs a service to it once", async () => {
     const { lan, address, get, output, stop } = await setUp(`${network}.89.1`);
     const host = `${network}.89.2`;
     const log: string[] = [];

@@ -140,7 +140,7 @@ const json = async (response: Promise<Response>): Promise<unknown> => (await res
 const flat = (value: unknown): string => JSON.stringify(value);
 
 describe("a real Consul client agent under our server", { skip }, () => {
-  it("registers itself, its services and checks with us, and serves what we know of them", async () => {
+  it("the RPC endpoints serve a Consul client's registrations and its catalog and health queries", async () => {
     const { client, served, run, get, put, stop } = await setUp(`${network}.84`);
     try {
       await eventually("its node is here", () => servicesOf(served).known, client.output);
@@ -203,7 +203,7 @@ describe("a real Consul client agent under our server", { skip }, () => {
     }
   });
 
-  it("what it has synced it finds in sync: it does not write again", async () => {
+  it("a Consul client's full anti-entropy sync with the RPC endpoints rewrites no node or service", async () => {
     const { client, served, put, newLeader, stop } = await setUp(`${network}.85`);
     try {
       await eventually("its node is here", () => servicesOf(served).known, client.output);
@@ -246,7 +246,7 @@ describe("a real Consul client agent under our server", { skip }, () => {
     }
   });
 
-  it("keys, locks, sessions and transactions", async () => {
+  it("the RPC endpoints serve a Consul client's KV, lock, session and transaction requests", async () => {
     const { client, served, run, get, put, stop } = await setUp(`${network}.86`);
     try {
       await eventually("its node is here", () => servicesOf(served).known, client.output);

@@ -123,7 +123,7 @@ async function converse(to: { readonly host: string; readonly port: number }, fr
 }
 
 describe("our pool with real serf agents and encryption", { skip }, () => {
-  it("keys rotated by ours are in the keyring file of theirs, with which it comes back", async () => {
+  it("the gossip pool's key rotation updates a Serf agent's keyring file, with which that agent rejoins", async () => {
     const folder = temporaryFolder();
     mkdirSync(folder, { recursive: true });
     const file = join(folder, "keyring.json");
@@ -151,7 +151,7 @@ describe("our pool with real serf agents and encryption", { skip }, () => {
     }
   });
 
-  it("either side reads packets and exchanges of both versions of the encryption, and answers in the newer one", async () => {
+  it("the gossip pool and a Serf agent both ack UDP and TCP pings in encryption versions 0 and 1", async () => {
     const peer = await theirs("real", `${network}.82.1`, `-encrypt=${old}`);
     const own = await ownPool(`${network}.82.2`, { keyring: new Keyring([keyOf(old)]) });
     const ours = { host: own.pool.local.host, port: own.pool.local.port };
@@ -193,7 +193,7 @@ describe("our pool with real serf agents and encryption", { skip }, () => {
     }
   });
 
-  it("neither side answers a packet sealed with another key, and each tells the log who sent it", async () => {
+  it("the gossip pool and a Serf agent both drop packets with a wrong key or none, and log the sender", async () => {
     const peer = await theirs("real", `${network}.83.1`, `-encrypt=${old}`);
     const own = await ownPool(`${network}.83.2`, { keyring: new Keyring([keyOf(old)]) });
     try {
@@ -221,7 +221,7 @@ describe("our pool with real serf agents and encryption", { skip }, () => {
     }
   });
 
-  it("whoever has another key, or none, is refused by either side, in the same words", async () => {
+  it("the gossip pool and a Serf agent reject a join with a wrong key or none with the same error", async () => {
     const peer = await theirs("real", `${network}.84.1`, `-encrypt=${old}`);
     const own = await ownPool(`${network}.84.2`, { keyring: new Keyring([keyOf(old)]) });
     const strangers = [

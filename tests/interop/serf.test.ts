@@ -48,7 +48,7 @@ async function theirs(name: string, host: string, ...extra: readonly string[]): 
 }
 
 describe("our pool with real serf agents", { skip }, () => {
-  it("we join them, they see our tags and status, and we see theirs", async () => {
+  it("the gossip pool joins a Serf agent, and each sees the other's tags and status", async () => {
     const peer = await theirs("real", `${network}.71.1`, "-tag=role=db");
     const { pool } = await ownPool(`${network}.71.2`);
     try {
@@ -66,7 +66,7 @@ describe("our pool with real serf agents", { skip }, () => {
     }
   });
 
-  it("they join us, events cross both ways, and reach nobody twice", async () => {
+  it("the gossip pool exchanges user events with a Serf agent that joined it, and delivers each once", async () => {
     const { pool, events, address } = await ownPool(`${network}.72.2`);
     const peer = await theirs("real", `${network}.72.1`, `-join=${address}`);
     try {
@@ -83,7 +83,7 @@ describe("our pool with real serf agents", { skip }, () => {
     }
   });
 
-  it("they leave and are left, crash and are failed, come back and are alive; we leave and are left", async () => {
+  it("the gossip pool tracks Serf agents that leave, crash and rejoin, and they see it leave", async () => {
     const { pool, address } = await ownPool(`${network}.73.3`);
     const leaver = await theirs("leaver", `${network}.73.1`, `-join=${address}`);
     const crasher = await theirs("crasher", `${network}.73.2`, `-join=${address}`);
@@ -114,7 +114,7 @@ describe("our pool with real serf agents", { skip }, () => {
     }
   });
 
-  it("with a key they and we understand one another; without it joining fails in memberlist's words", async () => {
+  it("the gossip pool joins an encrypted Serf agent with its key, and gets memberlist's error without it", async () => {
     const decoded = fromBase64(key);
     assert.ok("bytes" in decoded);
     const peer = await theirs("real", `${network}.74.1`, `-encrypt=${key}`);
@@ -134,7 +134,7 @@ describe("our pool with real serf agents", { skip }, () => {
     }
   });
 
-  it("their reachability check, their queries and their key rotation include us, and ours include them", async () => {
+  it("the gossip pool takes part in a Serf agent's reachability check, queries and key rotation", async () => {
     const decoded = fromBase64(key);
     const fresh = fromBase64("pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=");
     assert.ok("bytes" in decoded && "bytes" in fresh);
@@ -163,7 +163,7 @@ describe("our pool with real serf agents", { skip }, () => {
     }
   });
 
-  it("for ten seconds beside two of them nobody suspects anybody, and coordinates move", async () => {
+  it("the gossip pool runs with two Serf agents for ten seconds without suspicion, and updates its coordinate", async () => {
     const { pool, events, address } = await ownPool(`${network}.75.3`);
     const peers = await Promise.all([
       theirs("one", `${network}.75.1`, "-profile=lan", `-join=${address}`),
@@ -210,7 +210,7 @@ describe("our pool with real serf agents", { skip }, () => {
     }
   });
 
-  it("one snapshot file serves both, one life after the other", async () => {
+  it("the gossip pool and a Serf agent rejoin from each other's snapshot file", async () => {
     const folder = await mkdtemp(join(tmpdir(), "proconsul-serf-"));
     const snapshot = { files: new NodeFileStore(folder, []), name: "local.snapshot", rejoinAfterLeave: false };
     const content = () => readFile(join(folder, snapshot.name), "utf8").catch(() => "");

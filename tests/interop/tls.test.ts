@@ -13,13 +13,13 @@ const skip = "missing" in found ? found.missing : false;
 if (skip !== false) console.log(`SKIPPED: ${skip}`);
 
 const pairs = [
-  ["a real client under our server", { server: consulPath, client: real }],
-  ["our client under a real server", { server: real, client: consulPath }],
+  ["a Consul client of a Proconsul server", { server: consulPath, client: real }],
+  ["a Proconsul client of a Consul server", { server: real, client: consulPath }],
 ] as const;
 
 describe("TLS with Consul", { skip, concurrency: true }, () => {
   for (const [name, programs] of pairs)
-    it(`${name} writes, saves and restores, for the other's command line over HTTPS`, async (test) => {
+    it(`${name} forwards KV writes and snapshots with full TLS verification`, async (test) => {
       const [folder, authority, https] = [temporaryFolder(), await testAuthority(), await freePort()];
       const start = async (role: "server" | "client", args: readonly string[], ready: RegExp): Promise<RunningAgent> => {
         const file = join(folder, `${role}.json`);

@@ -51,7 +51,7 @@ function startVault({ address }: RunningAgent, { folder, token }: { readonly fol
 }
 
 describe("Vault", () => {
-  it("keeps its secrets and fails over after the loss of our leader", {
+  it("Vault with Proconsul storage keeps its secrets and fails over after the Raft leader is lost", {
     skip: "missing" in found && found.missing,
   }, async (test) => {
     const { folder, servers, manage, createToken } = await secureCluster(test, 3);

@@ -97,7 +97,7 @@ const steps: readonly Step[] = [
     calls: { services: /web/, checks: /critical/, state: /critical/, service: /^\[\]$/ },
   },
   {
-    title: "its check passes",
+    title: "a service's check passes",
     request: ["PUT", "/v1/agent/check/update/service:web", JSON.stringify({ Status: "passing", Output: "well" })],
     calls: { checks: /passing/, state: /^\[\]$/, service: /"Service":"web"/ },
   },
@@ -124,7 +124,7 @@ describe("watches of a configuration, here and in Consul 1.8.7", { skip }, () =>
   after(() => Promise.all([theirs.agent?.stop(), ours.agent?.stop()]));
 
   for (const { title, request, calls } of steps) {
-    it(`${title}: the handlers get the same`, async () => {
+    it(`watch handlers get the same input as in Consul when ${title}`, async () => {
       const [method, path, body] = request;
       for (const { agent } of [theirs, ours]) assert.equal((await agent.request(method, path, body)).status, 200);
       for (const [name, wanted] of Object.entries(calls)) {

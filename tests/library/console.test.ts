@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createAgent } from "proconsul";
 
-test("an agent inside a process serves the web UI if it is asked to", async () => {
+test("createAgent serves the web UI only with `ui: true`", async () => {
   for (const ui of [true, false]) {
     await using agent = await createAgent({ config: { ui } });
     assert.match(await (await fetch(`${agent.url}/`)).text(), ui ? /<title>Proconsul/ : /^Consul Agent$/);

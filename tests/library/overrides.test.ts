@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { createAgent, override, tokens } from "proconsul";
 import type { Logger } from "proconsul/plugin";
 
-test("an agent logs to the application's logger", async () => {
+test("overriding tokens.logger sends an embedded agent's log to the application's logger", async () => {
   const records: string[] = [];
   const logger = (name: string): Logger => ({
     log: (level, message) => void records.push(`${level} ${name}: ${message}`),
@@ -15,7 +15,7 @@ test("an agent logs to the application's logger", async () => {
   assert.ok(records.includes("info consul.agent: started state syncer"));
 });
 
-test("an agent takes the time from another clock", async () => {
+test("overriding tokens.clock sets the wall time of an embedded agent", async () => {
   const moment = Date.UTC(2040, 0, 1);
   const fixed = override(tokens.clock, (clock) => ({
     monotonic: () => clock.monotonic(),
@@ -27,7 +27,7 @@ test("an agent takes the time from another clock", async () => {
   assert.equal((await agent.history("a"))[0]?.time, moment);
 });
 
-test("an agent opens its storage through a wrapper", async () => {
+test("overriding tokens.storage wraps how an embedded agent opens its storage", async () => {
   const opened: (string | undefined)[] = [];
   const inMemory = override(tokens.storage, (open) => (folder) => {
     opened.push(folder);
@@ -37,7 +37,7 @@ test("an agent opens its storage through a wrapper", async () => {
   assert.deepEqual(opened, ["unused"]);
 });
 
-test("an agent runs without one of its plugins", async () => {
+test("overriding tokens.plugin removes a built-in plugin and rejects an unknown plugin name", async () => {
   await using agent = await createAgent({ overrides: [override(tokens.plugin("dns"), () => undefined)] });
   assert.equal(agent.dns, undefined);
   await assert.rejects(createAgent({ overrides: [override(tokens.plugin("dsn"), () => undefined)] }), /Cannot override/);

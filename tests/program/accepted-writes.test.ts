@@ -253,8 +253,8 @@ async function writeExtremes(server: Server): Promise<void> {
   }
 }
 
-describe("a write that was accepted", () => {
-  it("survives restart, save and restore", async () => {
+describe("accepted writes with extreme values", () => {
+  it("every accepted write with extreme field values survives a restart and a snapshot save and restore", async () => {
     const dataDir = temporaryFolder();
     let written: readonly unknown[];
     {
@@ -269,7 +269,7 @@ describe("a write that was accepted", () => {
     assert.deepEqual(await other.content(), written);
   });
 
-  it("leaves a snapshot that can be restored, if it replaces settings", async () => {
+  it("snapshots stay restorable after extreme values are written to autopilot, CA or proxy-defaults settings", async () => {
     await using server = await Server.start();
     for (const [kind, write] of Object.entries(overwrites)) {
       const { valid, extreme } = server.attempts(write);
@@ -278,7 +278,7 @@ describe("a write that was accepted", () => {
     }
   });
 
-  it("has flags that a snapshot can hold, also if a program has made the command", async () => {
+  it("store.write() rejects KV flags that are negative, fractional or an unsafe integer", async () => {
     await using agent = await createAgent({ listen: "none" });
     for (const flags of [-1, 0.5, 2 ** 60]) {
       const op = { op: "set", key: "a", value: Uint8Array.of(1), flags } as const;

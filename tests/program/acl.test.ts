@@ -60,7 +60,7 @@ describe("a cluster with ACLs", () => {
   });
   after(() => Promise.all(agents.map((agent) => agent.stop())));
 
-  it("is bootstrapped once, and locked down by a restart that keeps the agent's tokens", async () => {
+  it("`consul acl bootstrap` works once, and a restart with default deny keeps the persisted agent tokens", async () => {
     await comesToSay("kv put shop/open yes", /^0 /, { token: "" });
     assert.match((await server.consul(["acl", "bootstrap", "-"], management)).stdout, RegExp(`SecretID: +${management}`));
     await says("acl bootstrap", /^1 .*403.*reset index: \d+/);
@@ -75,13 +75,13 @@ describe("a cluster with ACLs", () => {
     await comesToSay("kv put shop/open no", /^1 .*anonymous token lacks permission 'key:write'/, { at: client, token: "" });
   });
 
-  it("gives its agents their tokens", async () => {
+  it("`consul acl set-agent-token` accepts a replication token, and an agent token from a file", async () => {
     await does("acl policy create -name=replication -rules=-", { stdin: 'acl = "write"' });
     await comesToSay(`acl set-agent-token replication ${(await newToken("-policy-name=replication")).token}`, /^0 /, { at: far });
     await does("acl set-agent-token agent @input", { at: client, stdin: (await newToken("-node-identity=web-1:dc1")).token });
   });
 
-  it("lets a team do its own work, and tells it the rule for more", async () => {
+  it("a token is limited to its role's permissions, and `consul acl suggest` prints the rules that it lacked", async () => {
     await does("acl policy create -name=shop -rules=-", { at: client, stdin: 'key_prefix "shop/" { policy = "write" }' });
     await does("acl role create -name=shop -policy-name=shop -service-identity=web");
     const team = { at: client, ...(await newToken("-role-name=shop")) };
@@ -96,7 +96,7 @@ describe("a cluster with ACLs", () => {
     await says(`acl token read -accessor-id=${team.accessor} -expanded`, /key_prefix "shop\/".*Default Policy: deny/s);
   });
 
-  it("names the author of each version of a key", async () => {
+  it("`consul kv history` shows each version's author by token description or accessor ID", async () => {
     const nameless = await newToken("-policy-name=shop");
     await says("kv history -enable shop/", /^1 .*403/, { ...nameless, at: client });
     await does("kv history -enable shop/", { at: client });
@@ -105,7 +105,7 @@ describe("a cluster with ACLs", () => {
     await says("kv history shop/hours", RegExp(`Author .*\\n.* Ada .*10.*\\n.* ${nameless.accessor} .*9`), { at: client });
   });
 
-  it("knows templated policies by name, and from a file", async () => {
+  it("`consul acl` lists and previews templated policies, and links them to a role by name or from a file", async () => {
     const stdin = 'TemplatedPolicy "builtin/service" { Name = "a" }\nTemplatedPolicy "builtin/service" { Name = "b" }';
     await says("acl role create -name=two -templated-policy-file=input", /Name: a\n.*Name: b\n/s, { stdin });
     await says("acl role update -name=two -replace-templated-policy=builtin/dns", /Policies:\n +builtin\/dns\n.*all\n\n$/);
@@ -114,7 +114,7 @@ describe("a cluster with ACLs", () => {
     await says("acl templated-policy preview -name=builtin/node -var=name:db-1", /node "db-1"/);
   });
 
-  it("lets a build log in and out", async () => {
+  it("`consul login` exchanges a JWT for a token in a private file, and `consul logout` revokes it", async () => {
     const { publicKey, privateKey: key } = generateKeyPairSync("ec", { namedCurve: "P-256" });
     const config = { JWTValidationPubKeys: [publicKey.export({ type: "spki", format: "pem" })], JWTSupportedAlgs: ["ES256"] };
     await does("acl auth-method create -name=ci -type=jwt -config=-", { stdin: JSON.stringify(config) });
@@ -138,7 +138,7 @@ describe("a cluster with ACLs", () => {
     await says("kv put shop/version 3", /ACL not found/, build);
   });
 
-  it("ends the watchers of a revoked token, in both datacenters", async () => {
+  it("deleting an ACL token ends its blocking queries with 403 in both datacenters", async () => {
     await comesToSay("acl policy list", /shop:/, { at: far });
     const { accessor, token } = await newToken("-policy-name=shop", { at: far });
     await comesToSay("kv put shop/open far", /^0 /, { at: far, token });
@@ -149,14 +149,14 @@ describe("a cluster with ACLs", () => {
     for (const { status, body } of await Promise.all(watchers)) assert.match(`${status} ${body}`, /^403 .*ACL not found/);
   });
 
-  it("takes a local token out of a client's call for another datacenter (CVE-2020-13170)", async () => {
+  it("a local ACL token is stripped from a client's request to another datacenter (CVE-2020-13170)", async () => {
     const line = "kv put -datacenter=dc2 shop/open near";
     await comesToSay(line, /^0 /, { at: client, ...(await newToken("-policy-name=shop")) });
     // If the secret had arrived there, the answer would be "ACL not found".
     await says(line, /anonymous token lacks/, { at: client, ...(await newToken("-local -policy-name=shop")) });
   });
 
-  it("goes on in the secondary datacenter without the primary, and allows nothing new", async () => {
+  it("a secondary datacenter enforces replicated ACLs and creates local tokens while the primary is down", async () => {
     await comesToSay("catalog services", /web/);
     const { accessor, token } = await newToken("-role-name=shop");
     await comesToSay("acl token list", RegExp(accessor), { at: far });
@@ -167,7 +167,7 @@ describe("a cluster with ACLs", () => {
     await does("kv put shop/open local", { at: far, ...(await newToken("-local -policy-name=shop", { at: far })) });
   });
 
-  it("has written no secret to a log", () => {
+  it("agents write no ACL token secret to their debug logs", () => {
     assert.deepEqual(
       secrets.filter((secret) => agents.some(({ output }) => output.includes(secret))),
       [],

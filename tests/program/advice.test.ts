@@ -2,14 +2,14 @@
 import { assert, describe, it } from "../support/harness.ts";
 import { consulPath, RunningAgent, run } from "../support/program.ts";
 
-describe("advice", () => {
-  it("follows Consul's error if `consul agent` has no data directory", async () => {
+describe("hints in error messages", () => {
+  it("`consul agent` without a data directory prints Consul's error and suggests -dev or -data-dir", async () => {
     const { code, stderr } = await run(consulPath, ["agent", "-bind=127.0.0.1"]);
     assert.equal(code, 1);
     assert.match(stderr, /^==> data_dir cannot be empty\n.*consul agent -dev\n.*-data-dir/);
   });
 
-  it("is in the 404 for the web UI of an agent without -ui, and in no other", async () => {
+  it("GET /ui with the UI disabled returns 404 with a hint about -ui, unlike other unknown paths", async () => {
     const agent = await RunningAgent.start({ args: ["-dev", "-ui=false"] });
     try {
       for (const path of ["/ui", "/ui/", "/ui/dc1/services"]) {

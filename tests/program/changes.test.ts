@@ -6,7 +6,7 @@ import { assert, describe, it } from "../support/harness.ts";
 import { RunningAgent, temporaryFolder } from "../support/program.ts";
 import { type ChangeJson, openChanges, take } from "../support/server-sent-events.ts";
 
-describe("the memory of an agent", () => {
+describe("the change stream and KV history", () => {
   const folder = temporaryFolder();
   const file = join(folder, "memory.hcl");
   let agent: RunningAgent;
@@ -31,7 +31,7 @@ describe("the memory of an agent", () => {
     return code === 0 ? stdout : `${code}: ${stderr}`;
   };
 
-  it("goes on from the index of any other read, and waits as a blocking query does", async () => {
+  it("GET /v1/changes continues from the index of another read, and blocks until a matching change", async () => {
     await put("poll/a", "1");
     const { headers, body } = await agent.request("GET", "/v1/kv/poll/a");
     const query = `prefix=poll/&index=${headers["x-consul-index"]}`;
@@ -43,7 +43,7 @@ describe("the memory of an agent", () => {
     assert.deepEqual(records, [JSON.parse(body), await agent.json("/v1/kv/poll/a")].flat());
   });
 
-  it("streams events, and resumes in the middle of a transaction", async () => {
+  it("GET /v1/changes streams server-sent events, and resumes mid-transaction from Last-Event-ID", async () => {
     const first = await events("prefix=sse/&after=now");
     await agent.request("PUT", "/v1/txn", JSON.stringify(["sse/a", "sse/b"].map((Key) => ({ KV: { Verb: "set", Key } }))));
     const seen = await take(first, 1);
@@ -52,7 +52,7 @@ describe("the memory of an agent", () => {
     assert.deepEqual(named([...seen, ...(await take(second, 2))]), ["sse/a", "sse/b", "sse/c"]);
   });
 
-  it("gives the state to a reader from another cluster, and to all after a restore", async () => {
+  it("GET /v1/changes sends a reset and the full state for a future index and after a snapshot restore", async () => {
     await said("kv history -enable state/");
     await put("state/a");
     assert.deepEqual(named(await changes("prefix=state/&index=999999")), ["reset", "state/a", "ready"]);
@@ -64,7 +64,7 @@ describe("the memory of an agent", () => {
     assert.equal((await versions("state/a")).length, 2, "an archive holds the history");
   });
 
-  it("purges the history of a prefix that is switched off, and then omits replaced values", async () => {
+  it("`consul kv history -disable` purges a prefix's history, and /v1/changes then omits its old values", async () => {
     for (const value of ["1", "2"]) await put("purged/a", value);
     assert.match(await said("kv history -disable purged/"), /off and purged/);
     assert.equal((await versions("purged/a")).length, 1);
@@ -78,7 +78,7 @@ describe("the memory of an agent", () => {
     assert.equal((await agent.request("DELETE", "/v1/operator/kv-history?prefix=")).status, 400);
   });
 
-  it("says how to fix a wrong request", async () => {
+  it("GET /v1/changes and KV history reads reject invalid parameters with 400 and an explanation", async () => {
     for (const [path, text] of [
       ["changes?kind=keys", /"keys": the kinds are leader, /],
       ["changes?stream&after=1-x", /"1-x": expected the ID/],
@@ -96,7 +96,7 @@ describe("the memory of an agent", () => {
     }
   });
 
-  it("lists, compares and restores versions", async () => {
+  it("`consul kv history`, `kv diff` and `kv restore` list, compare and restore the versions of a key", async () => {
     await put("app?flags=7", "port = 80\nhost = a");
     await put("app", "port = 81\nhost = a");
     const [second, first] = await versions("app");
@@ -120,7 +120,7 @@ describe("the memory of an agent", () => {
     assert.match(await said("kv get -detailed app"), /Flags +7\n[^$]*Value +port = 80/);
   });
 
-  it("hands each change to the child of `consul watch`, also those that happen while it runs", async () => {
+  it("`consul watch -type=changes` passes every change to its handler, including those made while it runs", async () => {
     await put("watch/a", "1");
     const write = (value: string) => `curl -sX PUT -d ${value} $CONSUL_HTTP_ADDR/v1/kv/watch/a >/dev/null`;
     const child = `cat; mkdir ${folder}/ran 2>/dev/null && ${write("2")} && ${write("1")}`;
@@ -132,7 +132,7 @@ describe("the memory of an agent", () => {
     );
   });
 
-  it("keeps as much as its configuration says, also after a reload", async () => {
+  it("kv_history and changes.max_count limit the retained history, and are reloadable", async () => {
     for (const value of ["1", "2"]) for (const key of ["off/a", "off/on/a"]) await put(key, value);
     assert.deepEqual([(await versions("off/a")).length, (await versions("off/on/a")).length], [1, 2]);
     writeFileSync(file, "changes { max_count = -1 }");

@@ -69,13 +69,13 @@ describe("checks of a service defined in a file", () => {
     await agent?.stop();
   });
 
-  it("an HTTP check passes with its program, and the service is found", needsDig, async () => {
+  it("an HTTP check passes on status 200, and its service resolves in DNS", needsDig, async () => {
     const check = await untilCheck(agent, "web", ({ Status }) => Status === "passing");
     assert.match(check.Output, /^HTTP GET http:\/\/127\.0\.0\.1:\d+\/health: 200 OK Output: fine$/);
     assert.equal(await agent.dig("web.service.consul", "+short"), "127.0.0.1\n");
   });
 
-  it("it turns critical with its program, and DNS follows", needsDig, async () => {
+  it("an HTTP check turns critical on status 500, and its service drops out of DNS", needsDig, async () => {
     healthy = false;
     const check = await untilCheck(agent, "web", ({ Status }) => Status === "critical");
     assert.match(check.Output, /500 Internal Server Error Output: broken$/);
@@ -83,24 +83,24 @@ describe("checks of a service defined in a file", () => {
     assert.deepEqual(await agent.json("/v1/health/service/web?passing"), []);
   });
 
-  it("it recovers with its program", needsDig, async () => {
+  it("a critical HTTP check passes again when its endpoint recovers, and its service returns to DNS", needsDig, async () => {
     healthy = true;
     await untilCheck(agent, "web", ({ Status }) => Status === "passing");
     assert.equal(await agent.dig("v1.web.service.consul", "+short"), "127.0.0.1\n");
   });
 
-  it("a script's exit code 1 is a warning, with its output", needsDig, async () => {
+  it("a script check that exits with 1 reports a warning with its output, and its service stays in DNS", needsDig, async () => {
     const check = await untilCheck(agent, "disk", ({ Status }) => Status === "warning");
     assert.equal(check.Output, "disk is filling\n");
     assert.equal(await agent.dig("disk.service.consul", "+short"), "127.0.0.1\n");
   });
 
-  it("a TCP check connects", async () => {
+  it("a TCP check passes when the port accepts connections", async () => {
     const check = await untilCheck(agent, "port", ({ Status }) => Status === "passing");
     assert.match(check.Output, /^TCP connect 127\.0\.0\.1:\d+: Success$/);
   });
 
-  it("a TTL check does what it is told, and expires", async () => {
+  it("a TTL check passes after PUT /v1/agent/check/pass, and turns critical when its TTL expires", async () => {
     for (const [Name, TTL] of [
       ["heartbeat", "1h"],
       ["last-words", "1s"],
@@ -123,7 +123,7 @@ describe("checks of a service defined in a file", () => {
     assert.equal((await checks())["heartbeat"]?.Status, "passing");
   });
 
-  it("maintenance takes a service out of DNS and puts it back", needsDig, async () => {
+  it("service maintenance removes a service from DNS, and disabling it removes the maintenance check", needsDig, async () => {
     assert.equal((await agent.request("PUT", "/v1/agent/service/maintenance/port?enable=true&reason=upgrade")).status, 200);
     await untilCheck(agent, "port", ({ CheckID, Status }) => CheckID === "_service_maintenance:port" && Status === "critical");
     assert.match(await agent.dig("port.service.consul"), /status: NXDOMAIN/);
@@ -132,7 +132,7 @@ describe("checks of a service defined in a file", () => {
     assert.equal(checks["_service_maintenance:port"], undefined);
   });
 
-  it("a script check from the API is refused unless enabled for the API too", async () => {
+  it("PUT /v1/agent/check/register rejects a script check with only -enable-local-script-checks", async () => {
     const { status, body } = await agent.request(
       "PUT",
       "/v1/agent/check/register",

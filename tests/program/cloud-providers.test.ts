@@ -8,7 +8,7 @@ import { assert, describe, it } from "../support/harness.ts";
 import { consulPath, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 
 describe("cloud providers in the program", () => {
-  it("consul discover asks EC2 through the proxy, and the metadata service directly", async () => {
+  it("`consul discover` reaches EC2 through HTTP_PROXY, and the instance metadata service directly", async () => {
     // Loopback never goes through a proxy. 0.0.0.0 would, and also leads to this machine.
     const ask = (proxy: number) => (metadata: number) =>
       run(consulPath, ["discover", "provider=aws tag_key=role tag_value=server endpoint=http://ec2.example"], {
@@ -26,7 +26,7 @@ describe("cloud providers in the program", () => {
     assert.deepEqual({ stdout, stderr }, { stdout: "10.0.0.1\n10.0.0.2\n10.0.0.3\n", stderr: "" });
   });
 
-  it("an agent joins a pod of Kubernetes as soon as its token is renewed", async (test) => {
+  it("-retry-join with provider=k8s joins a pod once the expired token in the kubeconfig is replaced", async (test) => {
     const first = await RunningAgent.start();
     test.after(() => first.stop());
     const api: Api = () => Response.json({ items: [pod("127.0.0.1", { port: String(first.ports.serfLan) })] });

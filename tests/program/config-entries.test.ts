@@ -8,7 +8,7 @@ const guide = readFileSync(join(root, "docs/guides/config-entries.md"), "utf8");
 const [entry = "", bootstrap = ""] = [...guide.matchAll(/```hcl\n(.*?)```/gs)].map((match) => match[1]);
 
 describe("the guide to config entries", () => {
-  it("has an entry for the commands, and one that a reload writes and a sidecar gets", async () => {
+  it("the config entry guide's examples work with `consul config`, and reach a sidecar after a reload", async () => {
     const folder = temporaryFolder();
     const agent = await RunningAgent.start({
       args: ["-dev", `-config-dir=${folder}`, "-hcl=enable_central_service_config = true"],
@@ -29,8 +29,8 @@ describe("the guide to config entries", () => {
   });
 });
 
-describe("the commands", () => {
-  it("write later kinds from HCL, and handle intentions without an ID", async () => {
+describe("`consul config` and `consul intention`", () => {
+  it("`consul config write` accepts mesh and service-intentions HCL, and `consul intention` works without IDs", async () => {
     const agent = await RunningAgent.start({ args: ["-dev"] });
     const say = async (line: string, stdin?: string) => {
       const { stdout, stderr } = await agent.consul(line.split(" "), stdin);

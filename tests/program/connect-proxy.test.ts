@@ -60,12 +60,12 @@ describe("consul connect proxy", () => {
   });
   after(() => Promise.all([db.stop(), web.stop(), service.close(), mesh.agent.stop()]));
 
-  it("carries a large answer after the caller has closed its side", async () => {
+  it("`consul connect proxy` forwards a large response after the caller half-closes", async () => {
     const content = randomBytes(8 << 20);
     assert.ok(content.equals(await ask(toDb, content)), db.output() + web.output());
   });
 
-  it("carries the caller's bytes after the service has closed its side", async () => {
+  it("`consul connect proxy` forwards the caller's data after the service half-closes", async () => {
     const { near, far } = await opened();
     await finish(far, utf8("greeting"));
     assert.equal(text(await readAll(near)), "greeting");
@@ -73,7 +73,7 @@ describe("consul connect proxy", () => {
     assert.equal(text(await readAll(far)), "late");
   });
 
-  it("holds a sender back while the receiver does not read", async () => {
+  it("`consul connect proxy` applies backpressure to a sender while the receiver does not read", async () => {
     const { near, far } = await opened();
     const chunk = new Uint8Array(16 << 20);
     // Other connections serve as the clock: the sender is held if it loses against so many.
@@ -86,16 +86,16 @@ describe("consul connect proxy", () => {
     for (const end of [near, far]) end.abort(new Error("done"));
   });
 
-  it("names the upstream that has no instance", async () => {
+  it("`consul connect proxy` logs the name of an upstream without healthy instances", async () => {
     await ask(toVault).catch(() => {});
     await said(web, 'to=vault error="no healthy instances found"');
   });
 
-  it("sends no byte to a server in disguise", async () => {
+  it("`consul connect proxy` sends no data to a server that impersonates the upstream", async () => {
     assert.deepEqual(await believedServers(mesh, "vault", () => ask(toVault)), ["the true holder"]);
   });
 
-  it("follows its registration, and keeps the connections of listeners that stay", async () => {
+  it("`consul connect proxy` follows changes of its upstreams, and keeps connections of unchanged listeners", async () => {
     const { near, far } = await opened();
     await registerWeb(["db", toDb], ["web", added]);
     await said(web, `bind_addr=127.0.0.1:${added}`);
@@ -104,7 +104,7 @@ describe("consul connect proxy", () => {
     assert.equal(text(await readAll(near)), "still");
   });
 
-  it("lets neither a denied caller nor one in disguise reach the service", async () => {
+  it("`consul connect proxy` rejects callers that an intention denies or that impersonate a service", async () => {
     behave = (stream) => finish(stream, utf8("secret"));
     await mesh.intend("*", "db", "deny");
     assert.equal(await ask(toDb).then(text, () => ""), "");
@@ -113,7 +113,7 @@ describe("consul connect proxy", () => {
     assert.deepEqual(await believedCallers(mesh, dbPublic, () => served), ["the true holder", "another datacenter"]);
   });
 
-  it("says why it cannot start", async () => {
+  it("`consul connect proxy` exits with 1 for an unknown sidecar, a wrong -proxy-id or a port in use", async () => {
     for (const [line, reason] of [
       ["-sidecar-for zz", /^==> Error preparing configuration: No sidecar proxy registered for zz/],
       ["-proxy-id web", /Did you mean -sidecar-for=web/],
@@ -125,7 +125,7 @@ describe("consul connect proxy", () => {
     }
   });
 
-  it("ends at SIGTERM despite an open connection, and removes its registration", async () => {
+  it("`consul connect proxy` exits on SIGTERM despite an open connection, and deregisters itself", async () => {
     const { near } = await opened();
     await Promise.all([db.stop("SIGTERM"), web.stop("SIGTERM")]);
     near.abort(new Error("done"));

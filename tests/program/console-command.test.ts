@@ -27,21 +27,21 @@ describe("consul console", () => {
   });
   after(() => command.stop().finally(() => agent.close()));
 
-  it("serves the page with its policy", async () => {
+  it("`consul console` serves the web UI with a Content-Security-Policy", async () => {
     const { body, headers } = await ask("GET", "/ui/dc1/kv/");
     assert.match(body, /<base href="(\.\/)?\.\.\/\.\.\/"/);
     assert.match(String(headers["content-security-policy"]), /frame-ancestors 'none'/);
     assert.equal((await ask("GET", "/")).headers["location"], "ui/");
   });
 
-  it("passes a call on with its token and without cookies, and makes the answer inert", async () => {
+  it("`consul console` proxies API requests with its token and without cookies, and sandboxes the response", async () => {
     const { body, headers } = await ask("PUT", "/v1/kv/a%2Fb?cas=0", { origin: command.url.origin, cookie: "a=b" }, "值");
     assert.equal(body, "PUT|/v1/kv/a%2Fb?cas=0|lent||值");
     assert.deepEqual([headers["x-consul-index"], headers["access-control-allow-origin"]], ["7", undefined]);
     assert.match(String(headers["content-security-policy"]), /^sandbox/);
   });
 
-  it("prefers the token of the page", async () =>
+  it("`consul console` prefers the request's X-Consul-Token to its own -token", async () =>
     assert.equal((await ask("GET", "/v1/a", { "x-consul-token": "own" })).body, "GET|/v1/a|own||"));
 
   for (const [name, value] of [
@@ -50,15 +50,16 @@ describe("consul console", () => {
     ["origin", "null"],
     ["sec-fetch-site", "same-site"],
   ] as const)
-    it(`refuses ${name}: ${value}`, async () => assert.equal((await ask("GET", "/v1/a", { [name]: value })).status, 403));
+    it(`consul console returns 403 for a request with the header ${name}: ${value}`, async () =>
+      assert.equal((await ask("GET", "/v1/a", { [name]: value })).status, 403));
 
-  it("passes on nothing without the secret, and nothing outside the API", async () => {
+  it("`consul console` returns 404 without its secret path prefix, and for paths outside /v1", async () => {
     assert.equal((await request(Number(command.url.port), "GET", "/v1/a")).status, 404);
     for (const path of ["/debug/pprof", "/v1/../debug", "/v1/%2E%2e/debug", "/v1/kv/a\\b"])
       assert.equal((await ask("GET", path)).status, 404, path);
   });
 
-  it("ends a blocking query when the browser leaves", async () => {
+  it("`consul console` cancels a blocking query when the browser disconnects", async () => {
     const browser = get(new URL("../v1/blocks", command.url)).on("error", () => {});
     const [, answer] = await once(agent, "request");
     browser.destroy();
@@ -75,7 +76,7 @@ describe("consul console", () => {
     return { asked, answer, events };
   }
 
-  it("passes on server-sent events as they come, until the browser leaves", async () => {
+  it("`consul console` forwards server-sent events unbuffered until the browser disconnects", async () => {
     const { asked, answer, events } = await openEvents();
     assert.deepEqual([asked.headers.accept, asked.headers["last-event-id"]], ["text/event-stream", "4"]);
     assert.equal(events.headers["content-type"], "text/event-stream");
@@ -87,15 +88,16 @@ describe("consul console", () => {
     await once(answer, "close");
   });
 
-  it("breaks off an answer that the agent breaks off", async () => {
+  it("`consul console` aborts a streamed response when the agent aborts it", async () => {
     const { answer, events } = await openEvents();
     answer.destroy();
     await assert.rejects(text(events), /aborted/);
   });
 
-  it("answers 502 if the agent does not answer", async () => assert.equal((await ask("GET", "/v1/breaks")).status, 502));
+  it("`consul console` returns 502 when the agent closes the connection without a response", async () =>
+    assert.equal((await ask("GET", "/v1/breaks")).status, 502));
 
-  it("says why it cannot start", async () => {
+  it("`consul console` exits with 1 for a port in use, an invalid port or an unreachable agent", async () => {
     for (const [flag, reason] of [
       [`-port=${command.url.port}`, /Choose another port with -port/],
       ["-port=70000", /between 0 and 65535/],

@@ -16,7 +16,7 @@ describe("the built-in console", () => {
   });
   after(() => agent.stop());
 
-  it("redirects programs as Consul does, and browsers relatively", async () => {
+  it("the redirect to the web UI's content_path is absolute for API clients and relative for browsers", async () => {
     const location = async (path: string, accept: string) =>
       (await agent.request("GET", path, undefined, { accept })).headers.location;
     assert.deepEqual([await location("/", "*/*"), await location("/ops/web", "*/*")], ["/ops/web/", "/ops/web/"]);
@@ -26,14 +26,14 @@ describe("the built-in console", () => {
     );
   });
 
-  it("answers every address with a guarded document that finds its way back", async () => {
+  it("the web UI serves a deep link with a relative base URL and security headers", async () => {
     const { headers, body } = await agent.request("GET", "/ops/web/dc1/services/a%2Fb?q=/");
     assert.ok(body.includes('<base href="../../">') && body.includes('"api":"../../v1/"'), body);
     assert.match(String(headers["content-security-policy"]), /default-src 'none'.*frame-ancestors 'none'.*script-src 'self';/);
     assert.deepEqual([headers["x-content-type-options"], headers["cache-control"]], ["nosniff", "no-cache"]);
   });
 
-  it("sends a script compressed or plain, to be cached forever", async () => {
+  it("the web UI serves its script gzipped or plain, with an immutable Cache-Control", async () => {
     const path = `/ops/web/${/src="(.*?)"/.exec((await agent.request("GET", "/ops/web/")).body)?.[1]}`;
     const plain = await agent.request("GET", path, undefined, { "accept-encoding": "identity" });
     const zipped = await agent.request("HEAD", path, undefined, { "accept-encoding": "gzip" });
@@ -42,7 +42,7 @@ describe("the built-in console", () => {
     assert.equal(await (await fetch(`http://127.0.0.1:${agent.ports.http}${path}`)).text(), plain.body);
   });
 
-  it("refuses writes, files of another version, and the default path", async () => {
+  it("the web UI rejects PUT, assets of another version, and /ui/ when content_path is set", async () => {
     const answers = await Promise.all([
       agent.request("PUT", "/ops/web/"),
       agent.request("GET", "/ops/web/~0/main.js"),
@@ -54,7 +54,7 @@ describe("the built-in console", () => {
     );
   });
 
-  it("takes a new dashboard at a reload, and keeps it from ending the script element", async () => {
+  it("the web UI picks up dashboard_url_templates on reload, and escapes </script> in them", async () => {
     configure("http://b/</script>");
     await agent.request("PUT", "/v1/agent/reload");
     assert.match((await agent.request("GET", "/ops/web/")).body, /"http:\/\/b\/\\u003c\/script>"/);
@@ -62,7 +62,7 @@ describe("the built-in console", () => {
 });
 
 describe("the sources without a built page", () => {
-  it("answer with the ways to get a console", async () => {
+  it("serveBuiltIn() returns 501 with instructions when the web UI was not built", async () => {
     const source = join(root, "plugins/ui/built-in.ts");
     const { stdout } = await run(join(root, "node_modules/.bin/esbuild"), [source, "--bundle", "--format=esm"]);
     const { serveBuiltIn } = await import(`data:text/javascript,${encodeURIComponent(stdout)}`);
@@ -72,7 +72,7 @@ describe("the sources without a built page", () => {
 });
 
 describe("ui_dir", () => {
-  it("serves its files, index.html for other paths, and nothing hidden or outside", async () => {
+  it("-ui-dir serves its files, falls back to index.html, and exposes no dotfiles or outside files", async () => {
     const folder = temporaryFolder();
     mkdirSync(join(folder, "site"));
     const files = { "site/index.html": "index", "site/a.css": "style", "site/.env": "secret", outside: "secret" };

@@ -63,7 +63,7 @@ if (process.env["RECORD_SAMPLE"] === "1") await recordSample();
 
 describe("a data directory", () => {
   for (let format = 1; format <= dataFormat; format++) {
-    it(`of format ${format} is read, and then has the current format`, async () => {
+    it(`a server reads a data directory of format ${format}, and marks it with the current format`, async () => {
       const folder = await unpackSample(format);
       const agent = await RunningAgent.start({ address, args: flags(folder) });
       assert.equal((await agent.insist(["kv", "get", "-recurse"])).stdout, "in/log:later\nin/snapshot:earlier\n");
@@ -95,9 +95,9 @@ describe("a data directory", () => {
       /Proconsul 99.0.0 wrote it in format .* Install 99.0.0 or later/,
     ],
     ["of an unreleased build", "format 1 by Proconsul 0.1.0\n", /an unreleased build .*consul snapshot save/],
-    ["with a damaged version", "form", /its file proconsul.version is corrupt/],
+    ["with a corrupt version file", "form", /its file proconsul.version is corrupt/],
   ] as const) {
-    it(`${kind} is refused with a sentence, and left as it is`, async () => {
+    it(`a server rejects a data directory ${kind} with an explanation, and leaves it unchanged`, async () => {
       const folder = temporaryFolder();
       writeFileSync(join(folder, dataFormatFile), content);
       const { code, stdout } = await startOnce(folder);

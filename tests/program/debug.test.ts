@@ -32,7 +32,7 @@ describe("consul debug", () => {
   });
   after(() => agent.stop());
 
-  it("writes state, log, metrics and profiles into an archive, without secrets", async () => {
+  it("`consul debug` archives state, logs, metrics and profiles, without the gossip key", async () => {
     const output = join(temporaryFolder(), "report");
     const { code, stderr } = await agent.consul([...oneSecond, `-output=${output}`]);
     assert.deepEqual({ code, stderr }, { code: 0, stderr: "" });
@@ -52,7 +52,7 @@ describe("consul debug", () => {
     assert.match((await agent.consul([...oneSecond, `-output=${output}`])).stderr, /output file already exists/);
   });
 
-  it("saves what has arrived when it is interrupted", async () => {
+  it("`consul debug` saves what it has captured when interrupted by SIGINT", async () => {
     const output = join(temporaryFolder(), "report");
     const child = spawn(consulPath, [
       "debug",
@@ -66,13 +66,13 @@ describe("consul debug", () => {
     assert.deepEqual(Object.keys(await unpacked(output)).sort(), ["consul.log", "index.json"]);
   });
 
-  it("records one profile of a kind at a time, and for a limited time", async () => {
+  it("/debug/pprof rejects a duration above 300 seconds with 400, and a concurrent trace with 409", async () => {
     assert.equal((await agent.request("GET", "/debug/pprof/profile?seconds=301")).status, 400);
     const both = ["/debug/pprof", "/v1/agent/debug"].map((path) => agent.request("GET", `${path}/trace?seconds=300`));
     assert.equal((await Promise.race(both)).status, 409);
   });
 
-  it("goes on without profiles if the agent does not allow them", async () => {
+  it("`consul debug` warns and continues without profiles when enable_debug is off", async () => {
     const closed = await RunningAgent.start({ args: ["-dev", "-hcl=enable_debug = false"] });
     const output = join(temporaryFolder(), "report");
     const { code, stderr } = await closed.consul([

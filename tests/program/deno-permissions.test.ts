@@ -63,13 +63,13 @@ const writesKey = (options: object): string => `
   console.log((await (await agent.fetch("/v1/kv/a", { method: "PUT", body: "1" })).text()).trim());
   await agent.stop();`;
 
-describe("with the permissions of docs/guides/deno.md, the library", () => {
-  it("runs an agent without sockets, which needs none if it has a name", async () => {
+describe("the library with the permissions of docs/guides/deno.md", () => {
+  it("createAgent() without sockets runs with the documented Deno permissions, and with none given node_name", async () => {
     assertPrints(await runModule(flagsFor('`createAgent` with `listen: "none"`'), writesKey({ listen: "none" })), "true");
     assertPrints(await runModule([], writesKey({ listen: "none", config: { node_name: "a" } })), "true");
   });
 
-  it("runs an agent with sockets, whose checks of other hosts name the missing flag", async () => {
+  it("createAgent() runs with the documented Deno permissions, and a check of another host names --allow-net", async () => {
     const source = `
       const checks = [{ name: "c", tcp: "192.0.2.1:80", interval: "10ms" }];
       const agent = await createAgent({ config: { checks, check_update_interval: "0s" } });
@@ -84,24 +84,24 @@ describe("with the permissions of docs/guides/deno.md, the library", () => {
     assertPrints(await runModule(flagsFor("`createAgent` |"), source), refusal);
   });
 
-  it("runs an agent with a data directory", async () => {
+  it("createAgent() with dataDir runs with the documented Deno permissions", async () => {
     const dataDir = temporaryFolder();
     assertPrints(await runModule(flagsFor("`createAgent` with `dataDir`", dataDir), writesKey({ dataDir })), "true");
   });
 
-  it("runs a cluster", async () => {
+  it("createCluster() elects a leader with the documented Deno permissions", async () => {
     const source = "const cluster = await createCluster(); await cluster.leader(); await cluster.stop(); console.log('led');";
     assertPrints(await runModule(flagsFor("`createCluster`"), source), "led");
   });
 
-  it("rejects with the name of a missing flag, and leaves the process running", async () => {
+  it("createAgent() rejects with the name of a missing Deno permission flag, without ending the process", async () => {
     const source = "await createAgent().catch((error) => console.log(/--allow-\\w+/.exec(error.message)[0]));";
     assertPrints(await runModule(["--allow-sys=hostname"], source), "--allow-net");
   });
 });
 
-describe("with the permissions of docs/guides/deno.md, the command", () => {
-  it("runs a dev agent that serves its web UI, short commands and the client", async () => {
+describe("the CLI with the permissions of docs/guides/deno.md", () => {
+  it("`consul agent -dev`, CLI commands and proconsul/client run with the documented Deno permissions", async () => {
     const agent = await startAgent(flagsFor("`consul agent -dev`"), ["-dev"]);
     const address = `127.0.0.1:${agent.ports.http}`;
     assert.equal((await agent.request("GET", "/ui/")).status, 200);
@@ -121,7 +121,7 @@ describe("with the permissions of docs/guides/deno.md, the command", () => {
     assert.doesNotMatch(agent.output, /--allow-/);
   });
 
-  it("runs a server that keeps a second one out of its data directory, and restarts after a crash", async () => {
+  it("a server with the documented Deno permissions locks its data directory, and restarts after a crash", async () => {
     const directory = temporaryFolder();
     const flags = flagsFor("`consul agent -server`", directory);
     const args = ["-server", "-bootstrap", `-data-dir=${directory}`, "-advertise=127.0.0.1"];
@@ -137,21 +137,21 @@ describe("with the permissions of docs/guides/deno.md, the command", () => {
     assert.doesNotMatch(first.output + second.output, /--allow-/);
   });
 
-  it("loads a plugin from a file", async () => {
+  it("`consul agent -plugin` loads a plugin file with the documented Deno permissions", async () => {
     const file = join(temporaryFolder(), "hello.ts");
     writeFileSync(file, 'export default { name: "hello" as string, setup() {} };', { mode: 0o644 });
     const agent = await startAgent([...flagsFor("`consul agent -dev`"), ...flagsFor("plugins")], ["-dev", `-plugin=${file}`]);
     assert.match(agent.output, /Loaded plugin: plugin=hello/);
   });
 
-  it("notifies systemd", { skip: skipOutsideLinux }, async () => {
+  it("`consul agent` notifies systemd with the documented Deno permissions", { skip: skipOutsideLinux }, async () => {
     const { NotifySocket } = await import("../support/notify-socket.ts");
     const socket = new NotifySocket(join(temporaryFolder(), "notify"));
     await startAgent([...flagsFor("`consul agent -dev`"), ...flagsFor("systemd")], ["-dev"], { NOTIFY_SOCKET: socket.path });
     assert.equal(await socket.next().finally(() => socket.close()), "READY=1");
   });
 
-  it("names a missing flag in one line", async () => {
+  it("`consul members` reports a missing Deno permission flag in one line", async () => {
     for (const [flags, missing] of [
       [["--allow-net"], "env"],
       [["--allow-env"], "net"],

@@ -12,7 +12,7 @@ describe("consul agent -dev", needsDig, () => {
   });
   after(() => agent?.stop());
 
-  it("dig finds the node, with and without the datacenter", async () => {
+  it("dig resolves a dev agent's node with and without the datacenter label", async () => {
     assert.equal(await agent.dig("armon.node.consul", "+short"), "127.0.0.1\n");
     assert.equal(await agent.dig("armon.node.dc1.consul", "+short", "+tcp"), "127.0.0.1\n");
     assert.match(
@@ -21,7 +21,7 @@ describe("consul agent -dev", needsDig, () => {
     );
   });
 
-  it("a service registered from a file is found by HTTP and DNS, and goes again", async () => {
+  it("`consul services register` makes a service discoverable by HTTP and DNS until it is deregistered", async () => {
     const file = join(temporaryFolder(), "web.json");
     writeFileSync(file, JSON.stringify({ service: { name: "web", tags: ["rails"], port: 80 } }));
     assert.equal((await agent.consul(["services", "register", file])).stdout, "Registered service: web\n");

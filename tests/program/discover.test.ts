@@ -6,7 +6,7 @@ import { assert, describe, it } from "../support/harness.ts";
 import { consulPath, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 
 describe("a provider on the command line", () => {
-  it("serves -join, -retry-join-wan, `consul join` and `consul discover`, but not the API", async (test) => {
+  it("an auto-join provider works in -join, -retry-join-wan, `consul join` and `discover`, but not over HTTP", async (test) => {
     const [lan, wan] = ["my seeds", "wan"].map((name) => join(temporaryFolder(), name)) as [string, string];
     const start = async (args: readonly string[], ready: RegExp) => {
       const agent = await RunningAgent.start({ args, ready });
@@ -45,14 +45,14 @@ describe("a provider on the command line", () => {
 describe("a join code on the command line", () => {
   const code = formatCode({ issuer: { kind: "rendezvous", url: "http://127.0.0.1:1" }, secret: new Uint8Array(secretBytes) });
 
-  it("is neither looked up nor repeated if it stands in place of an address", async () => {
+  it("`consul join` and -retry-join reject a join code given as an address, without echoing it", async () => {
     for (const args of [["join"], ["agent", "-retry-join"]]) {
       const { stdout, stderr } = await run(consulPath, [...args, code]);
       assert.match(stdout + stderr, /^(==> )?A join code is not an address.*-join-code=CODE\n$/);
     }
   });
 
-  it("is refused if it is empty", async () => {
+  it("`consul agent` rejects an empty -join-code", async () => {
     assert.match((await run(consulPath, ["agent", "-join-code="])).stderr, /-join-code is empty/);
   });
 });

@@ -59,45 +59,51 @@ async function enter(port: number, options: tls.ConnectionOptions): Promise<tls.
 }
 
 describe("an agent under hostile clients of TLS", () => {
-  scene("lets no old session stand in for a valid certificate", async ({ agent, caFile, ports }) => {
-    const port = ports.https;
-    const expired = await ours.issue({ role: "client", days: -1 });
-    const lenient = await enter(ports.server, { ...expired, maxVersion: "TLSv1.2" });
-    const session = await new Promise<Buffer>((resolve) => lenient.once("session", resolve));
-    assert.equal((await visit({ port, session, maxVersion: "TLSv1.2" })).isServed, false);
-    lenient.destroy();
+  scene(
+    "the HTTPS listener does not accept a resumed TLS session in place of a valid client certificate",
+    async ({ agent, caFile, ports }) => {
+      const port = ports.https;
+      const expired = await ours.issue({ role: "client", days: -1 });
+      const lenient = await enter(ports.server, { ...expired, maxVersion: "TLSv1.2" });
+      const session = await new Promise<Buffer>((resolve) => lenient.once("session", resolve));
+      assert.equal((await visit({ port, session, maxVersion: "TLSv1.2" })).isServed, false);
+      lenient.destroy();
 
-    const [kept, lost] = [await visit({ port, ...client }), await visit({ port, ...(await retired.issue({ role: "cli" })) })];
-    assert.ok(kept.isServed && lost.isServed);
-    writeFileSync(caFile, ours.ca);
-    await agent.request("PUT", "/v1/agent/reload");
-    assert.equal((await visit({ port, session: lost.session })).isServed, false);
-    assert.equal((await visit({ port, ...client, session: kept.session })).isServed, true);
-  });
+      const [kept, lost] = [await visit({ port, ...client }), await visit({ port, ...(await retired.issue({ role: "cli" })) })];
+      assert.ok(kept.isServed && lost.isServed);
+      writeFileSync(caFile, ours.ca);
+      await agent.request("PUT", "/v1/agent/reload");
+      assert.equal((await visit({ port, session: lost.session })).isServed, false);
+      assert.equal((await visit({ port, ...client, session: kept.session })).isServed, true);
+    },
+  );
 
-  scene("refuses to renegotiate, closes what a caller has left, and holds a flood back", async ({ agent, ports }) => {
-    const again = open({ port: ports.https, ...client, maxVersion: "TLSv1.2" }).resume();
-    assert.ok(await sees(again, "secureConnect"));
-    await new Promise(setImmediate);
-    again.renegotiate({}, () => {});
-    assert.equal(await sees(again, "secure"), false);
-    again.destroy();
+  scene(
+    "TLS listeners reject renegotiation, close half-closed connections, and apply backpressure to a flood",
+    async ({ agent, ports }) => {
+      const again = open({ port: ports.https, ...client, maxVersion: "TLSv1.2" }).resume();
+      assert.ok(await sees(again, "secureConnect"));
+      await new Promise(setImmediate);
+      again.renegotiate({}, () => {});
+      assert.equal(await sees(again, "secure"), false);
+      again.destroy();
 
-    const leaving = await enter(ports.server, client);
-    assert.ok(await sees(leaving, "secureConnect"));
-    await sees(leaving.end(), "close");
+      const leaving = await enter(ports.server, client);
+      assert.ok(await sees(leaving, "secureConnect"));
+      await sees(leaving.end(), "close");
 
-    // The first request waits, so the agent has no use for the rest.
-    const flood = open({ port: ports.https, ...client });
-    flood.write(request("/v1/kv/a?index=999999"));
-    assert.ok(await sees(flood, "secureConnect"));
-    const mebibyte = Buffer.alloc(2 ** 20, request("/v1/status/leader"));
-    let taken = 0;
-    for (let round = 0; round < 400; round++) {
-      if (flood.writableLength === 0) flood.write(mebibyte, () => taken++);
-      await agent.json("/v1/status/leader");
-    }
-    flood.destroy();
-    assert.ok(taken < 48, `the agent and the system's buffers took ${taken} MiB`);
-  });
+      // The first request waits, so the agent has no use for the rest.
+      const flood = open({ port: ports.https, ...client });
+      flood.write(request("/v1/kv/a?index=999999"));
+      assert.ok(await sees(flood, "secureConnect"));
+      const mebibyte = Buffer.alloc(2 ** 20, request("/v1/status/leader"));
+      let taken = 0;
+      for (let round = 0; round < 400; round++) {
+        if (flood.writableLength === 0) flood.write(mebibyte, () => taken++);
+        await agent.json("/v1/status/leader");
+      }
+      flood.destroy();
+      assert.ok(taken < 48, `the agent and the system's buffers took ${taken} MiB`);
+    },
+  );
 });

@@ -14,7 +14,7 @@ describe("the HTTP API of a running agent", () => {
   });
   after(() => agent?.stop());
 
-  it("a blocking query answers when its key changes, and only then", async () => {
+  it("a blocking GET /v1/kv returns when its key changes, and not when another key does", async () => {
     await agent.request("PUT", "/v1/kv/watched", "one");
     const first = await agent.request("GET", "/v1/kv/watched");
     const index = first.headers["x-consul-index"];
@@ -31,7 +31,7 @@ describe("the HTTP API of a running agent", () => {
     assert.ok(Number(second.headers["x-consul-index"]) > Number(index));
   });
 
-  it("a lock has one holder, and a destroyed session frees it behind its lock-delay", async () => {
+  it("a KV lock has one holder, and destroying its session frees it subject to the lock-delay", async () => {
     const create = async (body: string): Promise<string> =>
       JSON.parse((await agent.request("PUT", "/v1/session/create", body)).body).ID;
     const holder = await create('{"LockDelay":"0s","Name":"a"}');
@@ -49,7 +49,7 @@ describe("the HTTP API of a running agent", () => {
     assert.equal(await acquire(other), "false");
   });
 
-  it("a value of 512 KiB is stored, one byte more is refused with 413", async () => {
+  it("PUT /v1/kv stores a value of 512 KiB, and rejects one more byte with 413", async () => {
     const big = "x".repeat(524_288);
     assert.equal((await agent.request("PUT", "/v1/kv/big", big)).body.trim(), "true");
     assert.equal((await agent.request("GET", "/v1/kv/big?raw")).body, big);
@@ -58,7 +58,7 @@ describe("the HTTP API of a running agent", () => {
     assert.match(body, /^Request body\(524289 bytes\) too large, max size: 524288 bytes\./);
   });
 
-  it("a mebibyte of headers, or in a target, is read; more is refused with 431", async () => {
+  it("the HTTP server accepts a header or URL of 1 MiB, and rejects larger headers with 431", async () => {
     const of = (length: number) => "x".repeat(length);
     assert.equal((await agent.request("GET", "/v1/status/leader", undefined, { "X-Long": of(1_048_576) })).status, 200);
     assert.equal((await agent.request("GET", `/v1/status/leader?${of(1_048_576)}`)).status, 200);
@@ -66,7 +66,7 @@ describe("the HTTP API of a running agent", () => {
     assert.equal((await agent.request("GET", "/v1/status/leader")).status, 200);
   });
 
-  it("answers carry Consul's headers", async () => {
+  it("GET /v1/health/service responds with Consul's content type, leader and consistency headers", async () => {
     const { headers } = await agent.request("GET", "/v1/health/service/consul");
     assert.equal(headers["content-type"], "application/json");
     assert.equal(headers["vary"], "Accept-Encoding");
@@ -75,7 +75,7 @@ describe("the HTTP API of a running agent", () => {
     assert.equal(headers["x-consul-effective-consistency"], "leader");
   });
 
-  it("bytes that are no HTTP are answered or dropped, and the agent goes on", async () => {
+  it("the HTTP server keeps serving after malformed requests", async () => {
     for (const garbage of [
       "\0\0\0\0\r\n\r\n",
       "GET / HTTP/9.9\r\n\r\n",

@@ -11,7 +11,7 @@ const seesTwoNodes = (agent: RunningAgent) => until<unknown[]>(agent, "/v1/catal
 const ready = /running/;
 
 describe("consul agent -join-code", () => {
-  it("joins with the code of `consul invite`, and again when that code is gone", async () => {
+  it("`consul agent -join-code` joins with a code from `consul invite`, and rejoins after it is revoked", async () => {
     const server = await RunningAgent.start({ args: ["-dev", ...cluster] });
     const { stdout, stderr } = await server.consul(["invite"]);
     assert.match(stderr, /admits 1 agent within 1h0m0s.*\nWarning: other machines cannot reach the server at 127.0.0.1.*\n$/);
@@ -35,7 +35,7 @@ describe("consul agent -join-code", () => {
     await Promise.all([server.stop(), again.stop()]);
   });
 
-  it("bootstraps a cluster with the code of `consul rendezvous invite`", async () => {
+  it("`consul agent -join-code` bootstraps a cluster with a code from `consul rendezvous invite`", async () => {
     const data = `-data-dir=${temporaryFolder()}`;
     const host = spawn(consulPath, ["rendezvous", data, "-bind=127.0.0.1", "-port=0"]);
     try {

@@ -38,7 +38,7 @@ async function keys(agent: RunningAgent): Promise<readonly (readonly string[])[]
 }
 
 describe("the keyring of a server", () => {
-  it("holds what was acknowledged, however soon after that it is killed; its files are their owner's alone", async () => {
+  it("gossip keyring files have mode 0600, and keep acknowledged changes after kill -9", async () => {
     const folder = join(temporaryFolder(), "d");
     let agent = await start(folder, `-encrypt=${old}`);
     for (const name of ["local", "remote"]) {
@@ -60,7 +60,7 @@ describe("the keyring of a server", () => {
     await agent.stop();
   });
 
-  it("killed in the middle of a change has either the old keys or the new ones, and the change may be repeated", async () => {
+  it("a server killed during a keyring change keeps either the old or the new keys, and a retry succeeds", async () => {
     const folder = join(temporaryFolder(), "d");
     let agent = await start(folder, `-encrypt=${old}`);
     const steps = [
@@ -85,7 +85,7 @@ describe("the keyring of a server", () => {
     await agent.stop();
   });
 
-  it("with disable_keyring_file is forgotten with the process", async () => {
+  it("-disable-keyring-file discards installed gossip keys on restart", async () => {
     const folder = join(temporaryFolder(), "d");
     let agent = await start(folder, `-encrypt=${old}`, "-disable-keyring-file");
     await changed(agent, "POST", fresh);
@@ -101,32 +101,32 @@ describe("the keyring of a server", () => {
 
   const refused: readonly (readonly [title: string, flags: readonly string[], file: string | undefined, said: RegExp])[] = [
     [
-      "a key that is not base64",
+      "a gossip key that is not base64",
       ["-encrypt=zz"],
       undefined,
       /^==> encrypt has invalid key: illegal base64 data at input byte 0\n$/m,
     ],
     [
-      "a key of a wrong length",
+      "a gossip key of the wrong length",
       ["-encrypt=aGVsbG8="],
       undefined,
       /\[ERROR\] agent: Error starting agent: error="Failed to configure keyring: Invalid key: key size must be 16, 24 or 32 bytes\. /,
     ],
     [
-      "a broken file",
+      "a truncated keyring file",
       [],
       `["${old}`,
       /\[ERROR\] agent: Error starting agent: error="Failed to configure keyring: unexpected end of JSON input\. \S+\/serf\/local\.keyring cannot be read\. Restore the file/,
     ],
     [
-      "an empty ring",
+      "a keyring file without keys",
       [`-encrypt=${old}`],
       "[]",
       /\[ERROR\] agent: Error starting agent: error="Failed to configure keyring: no keys present in keyring: \S+\/serf\/local\.keyring\. Restore/,
     ],
   ];
   for (const [title, flags, file, said] of refused)
-    it(`does not start with ${title}: exit code 1, and what to do`, async () => {
+    it(`consul agent exits with 1 and an explanation for ${title}`, async () => {
       const folder = join(temporaryFolder(), "d");
       if (file !== undefined) {
         mkdirSync(join(folder, "serf"), { recursive: true });

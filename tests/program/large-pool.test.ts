@@ -37,11 +37,11 @@ async function join(agent: RunningAgent, names: string): Promise<void> {
   socket.destroy();
 }
 
-describe("no turn of the event loop is long", needsTurnMeter, () => {
+describe("event loop blocking in a large gossip pool", needsTurnMeter, () => {
   let agent: RunningAgent;
   after(() => agent?.stop());
 
-  it(`while ${members} members join together, and the agent tells another member of them`, async () => {
+  it(`gossip push/pull with ${members} new members does not block the event loop`, async () => {
     const shares: number[] = [];
     do {
       await agent?.stop();

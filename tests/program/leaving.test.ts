@@ -59,7 +59,7 @@ const ways: readonly ((socket: Socket) => void)[] = [
   },
 ];
 
-describe("clients that go away while they wait", () => {
+describe("HTTP clients that disconnect during blocking queries", () => {
   let server: RunningAgent;
   let client: RunningAgent;
   before(async () => {
@@ -88,7 +88,7 @@ describe("clients that go away while they wait", () => {
     ["a server", () => server],
     ["a client agent", () => client],
   ] as const)
-    it(`a thousand of them leave nothing behind at ${name}`, async () => {
+    it(`1,000 HTTP clients that disconnect while blocked leak no query or connection slot on ${name}`, async () => {
       const agent = agentOf();
       const all = await targets(agent);
       const headers = ["", "X-Consul-Token: 0\r\n", "Upgrade: x\r\n"];

@@ -39,14 +39,14 @@ function live(agent: RunningAgent, ...args: readonly string[]): Live {
   return { child, printed, output: () => output, code };
 }
 
-describe("commands that live until they are told to end", () => {
+describe("long-running commands", () => {
   let agent: RunningAgent;
   before(async () => {
     agent = await RunningAgent.start({ args: ["-dev", "-node=n1", "-log-level=info"] });
   });
   after(() => agent?.stop());
 
-  it("consul monitor shows lines below the level of the agent's own log as they are written; an interrupt ends it well", async () => {
+  it("`consul monitor` streams debug lines from an agent that logs at info, and exits with 0 on SIGINT", async () => {
     const monitor = live(agent, "monitor", "-log-level=debug");
     const shown = monitor.printed("url=/v1/status/leader");
     let seen = false;
@@ -63,7 +63,7 @@ describe("commands that live until they are told to end", () => {
     assert.ok(!monitor.output().includes("Remote side"));
   });
 
-  it("consul lock hands an interrupt on to its child, waits for it, and leaves nothing behind", async () => {
+  it("`consul lock` on SIGINT terminates its child, waits for it, and removes its key and session", async () => {
     const script = 'trap "echo told; exit 0" TERM; echo ready $CONSUL_LOCK_HELD; while :; do sleep 0.05; done';
     const lock = live(agent, "lock", "-verbose", "jobs", script);
     await lock.printed("ready true");
@@ -76,7 +76,7 @@ describe("commands that live until they are told to end", () => {
     assert.deepEqual(await agent.json("/v1/session/list"), []);
   });
 
-  it("consul lock gives its child our input when it is asked to, and exits with 2 for it", async () => {
+  it("`consul lock -pass-stdin -child-exit-code` pipes stdin to its child, and exits with 2 if it fails", async () => {
     const lock = live(agent, "lock", "-pass-stdin", "-child-exit-code", "jobs", "cat; exit 4");
     lock.child.stdin?.end("from the pipe\n");
     assert.equal(await lock.code, 2);

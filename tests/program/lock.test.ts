@@ -19,7 +19,7 @@ describe("consul lock with real processes", { concurrency: 5 }, () => {
     assert.ok(fence > 0 && Number(/^alone (\d+)\n$/.exec(output)?.[1]) > fence, output);
   }
 
-  it("a stopped consul lock has its child killed before the next holder, and fails when it continues", async () => {
+  it("`consul lock` paused by SIGSTOP has its child killed before the next holder starts, and then exits with 1", async () => {
     using first = startLock(agent, ["-name=stopped", "stopped", stubborn]);
     const work = await first.working();
     first.child.kill("SIGSTOP");
@@ -29,7 +29,7 @@ describe("consul lock with real processes", { concurrency: 5 }, () => {
     assert.equal((await first.closed).code, 1);
   });
 
-  it("the slot of a killed consul lock passes on after its child, while another holder outlasts its first lease", async () => {
+  it("a killed `consul lock -n=2` frees its slot only after its child exits, and the other holder keeps its own", async () => {
     using other = startLock(agent, ["-n=2", "-pass-stdin", "-child-exit-code", "slots", "echo ready; cat"]);
     await other.printed(/ready/);
     using first = startLock(agent, ["-n=2", "-name=slot", "slots", stubborn]);
@@ -58,7 +58,7 @@ describe("consul lock with real processes", { concurrency: 5 }, () => {
     }
   });
 
-  it("a terminated consul lock releases the lock after the whole process group has ended", async () => {
+  it("`consul lock` on SIGTERM releases the lock only after the child's whole process group has exited", async () => {
     using first = startLock(agent, ["-child-exit-code", "terminated", stubborn]);
     const work = await first.working();
     first.child.kill("SIGTERM");
@@ -76,7 +76,7 @@ describe("consul lock with real processes", { concurrency: 5 }, () => {
     assert.equal((await first.closed).code, 0);
   });
 
-  it("a child gets SIGTERM even if consul lock is killed in the moment of its start", async () => {
+  it("the child of `consul lock` gets SIGTERM even if `consul lock` is killed just as the child starts", async () => {
     const script = 'trap "echo told; exit" TERM; sleep 300 & kill -9 $PPID; wait';
     using first = startLock(agent, ["-shell=false", "early", "sh", "-c", script]);
     assert.equal((await first.closed).output, "told\n");
@@ -90,7 +90,7 @@ describe("consul lock with real processes", { concurrency: 5 }, () => {
     assert.equal(code, 1);
   });
 
-  it("consul lock says why a child without a shell cannot be started", async () => {
+  it("`consul lock -shell=false` reports a program that is missing or not executable", async () => {
     for (const [file, why] of [
       ["nosuch", 'exec: "nosuch": executable file not found in $PATH'],
       ["/etc/passwd", "fork/exec /etc/passwd: permission denied"],

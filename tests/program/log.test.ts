@@ -7,7 +7,7 @@ import { insist } from "../support/wait-limit.ts";
 import { consulPath, freePorts, request, RunningAgent, temporaryFolder } from "../support/program.ts";
 
 describe("the log of an agent", () => {
-  it("has local times with their offset, also in files and for those who follow it", async () => {
+  it("log timestamps are local time with the UTC offset on stdout, in log files and in /v1/agent/monitor", async () => {
     const folder = temporaryFolder();
     const agent = await RunningAgent.start({
       args: ["-dev", "-log-level=info", `-log-file=${folder}/`],
@@ -28,13 +28,13 @@ describe("the log of an agent", () => {
   });
 
   for (const kind of ["pipe", "socket"] as const) {
-    it(`does not stop it when nobody reads, and tells what is missing (${kind})`, async () => {
+    it(`an agent keeps serving while its stdout ${kind} is not read, and logs how many lines it dropped`, async () => {
       const { child, read, get } = await unreadAgent(kind);
       // Each request is a line with its URL. Together they are more than may wait in memory.
       const long = "x".repeat(15_000);
       for (let number = 0; number < 400; number++) assert.equal((await get(`/v1/status/leader?${number}${long}`)).status, 200);
       const log = read();
-      await log.said(/Lines of the log are missing: lines=\d+/);
+      await log.said(/Dropped log lines: lines=\d+/);
       assert.equal((await get("/v1/status/leader?after")).status, 200);
       await log.said(/url=\/v1\/status\/leader\?after /);
       child.kill("SIGTERM");
@@ -46,7 +46,7 @@ describe("the log of an agent", () => {
       assert.ok(shown > 200 && missing + shown >= 400, `${shown} shown, ${missing} missing`);
     });
 
-    it(`does not keep it from ending when nobody reads (${kind})`, async () => {
+    it(`an agent exits on SIGTERM while its stdout ${kind} is not read`, async () => {
       const { child, get } = await unreadAgent(kind);
       const ended = new Promise((resolve) => child.once("exit", (code, signal) => resolve({ code, signal })));
       for (let number = 0; number < 40; number++) await get(`/v1/status/leader?${"x".repeat(15_000)}`);
@@ -56,7 +56,7 @@ describe("the log of an agent", () => {
   }
 
   if (process.platform === "linux")
-    it("has each line once and whole on a terminal that was blocked", async () => {
+    it("an agent writes each log line once and intact to a terminal that was blocked", async () => {
       const { child, read, get } = await unreadAgent("terminal");
       const targets = Array.from({ length: 400 }, (_, number) => `/v1/status/leader?${number}${"x".repeat(1500)}`);
       for (const target of targets) await get(target);

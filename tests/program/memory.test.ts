@@ -27,7 +27,7 @@ const fillers = {
 
 describe("a server whose memory is full", () => {
   for (const [name, { add, remove }] of Object.entries(fillers)) {
-    it(`of ${name} refuses more, restores and restarts with them, and takes writes again after deletions`, async () => {
+    it(`a server with memory full of ${name} returns 507, still restores and restarts, and recovers after deletes`, async () => {
       const folder = temporaryFolder();
       const args = ["-server", "-bootstrap", "-node=s", "-bind=127.0.0.1", `-data-dir=${folder}/data`];
       const start = () => RunningAgent.start({ args, env: { CONSUL_MEMORY_MIB: "200" } });

@@ -96,7 +96,7 @@ describe("/v1/agent/metrics of a running agent", () => {
   });
   after(() => Promise.all([agent?.stop(), collected?.stop()]));
 
-  it("shows what it did under Consul's names, in one interval of ten seconds that begins with a ten", async () => {
+  it("GET /v1/agent/metrics reports Consul's metric names in aligned ten-second intervals", async () => {
     const seen = new Set<string>();
     const named = expected.map((name) => name.replace("Gauges consul.", `Gauges consul.${hostname()}.`));
     const missing = (): readonly string[] => named.filter((name) => !seen.has(name));
@@ -117,12 +117,12 @@ describe("/v1/agent/metrics of a running agent", () => {
     );
   });
 
-  it("shows Prometheus nothing unless it is told for how long to keep it", async () => {
+  it("GET /v1/agent/metrics?format=prometheus returns 415 without prometheus_retention_time", async () => {
     const { status, body } = await agent.request("GET", "/v1/agent/metrics?format=prometheus");
     assert.deepEqual([status, body], [415, "Prometheus is not enabled since its retention time is not positive"]);
   });
 
-  it("shows Prometheus totals, with the configured prefix and the machine's name in gauges, and what the filter lets through", async () => {
+  it("Prometheus metrics report totals, apply metrics_prefix and prefix_filter, and put the hostname in gauges", async () => {
     await use(collected);
     const { status, headers, body } = await collected.request("GET", "/v1/agent/metrics?format=prometheus");
     assert.deepEqual([status, headers["content-type"]], [200, "text/plain; version=0.0.4; charset=utf-8"]);

@@ -39,13 +39,15 @@ describe("promtool", { skip: "missing" in found && found.missing }, () => {
     return file;
   }
 
-  it("accepts the rules", () => accepts("check", "rules", "--lint-fatal", rulesFile));
+  it("`promtool check rules` accepts the Prometheus alert rules", () => accepts("check", "rules", "--lint-fatal", rulesFile));
 
-  it("sees each alert fire when it should, and not before", () => accepts("test", "rules", "tests/cases/monitoring/alerts.yaml"));
+  it("each Prometheus alert fires when expected, and not earlier, under `promtool test rules`", () =>
+    accepts("test", "rules", "tests/cases/monitoring/alerts.yaml"));
 
-  it("accepts the guide's configuration", () => accepts("check", "config", "--syntax-only", fileWith(listing("yaml"))));
+  it("`promtool check config` accepts the monitoring guide's Prometheus configuration", () =>
+    accepts("check", "config", "--syntax-only", fileWith(listing("yaml"))));
 
-  it("accepts the queries of the dashboard", () => {
+  it("promtool accepts the PromQL queries of the monitoring dashboard", () => {
     const recorded = queries.map(({ expr }, at) => ({ record: `query${at}`, expr: expr.replaceAll("$__rate_interval", "1m") }));
     return accepts("check", "rules", fileWith(JSON.stringify({ groups: [{ name: "dashboard", rules: recorded }] })));
   });
@@ -67,7 +69,7 @@ async function startFullAgent(hcl: string): Promise<RunningAgent> {
 }
 
 describe("the alert rules and the dashboard", () => {
-  it("name only metrics that agents emit with the guide's configuration", async (test) => {
+  it("the alert rules and the dashboard use only metrics that agents emit with the guide's configuration", async (test) => {
     const [group, full] = await Promise.all([Group.start({ hcl: listing("hcl") }), startFullAgent(listing("hcl"))]);
     test.after(() => Promise.all([group.stop(), full.stop()]));
     const missing = new Set([...rules.map(({ expr }) => expr), dashboard].join(" ").match(/\bconsul_\w+/g));
@@ -82,7 +84,7 @@ describe("the alert rules and the dashboard", () => {
     await insist(scrape, ({ length }) => length === 0);
   });
 
-  it("have a guide that lists every alert", () => {
+  it("the monitoring guide lists every Prometheus alert", () => {
     const listed = [...guide.matchAll(/^\| `(Consul\w+)`/gm)].map(([, name]) => name);
     assert.deepEqual(
       listed,

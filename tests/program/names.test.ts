@@ -50,7 +50,13 @@ function waysAt(url: string) {
 type Ways = ReturnType<typeof waysAt>;
 
 const kinds: Readonly<Record<string, (ways: Ways) => Kind>> = {
-  "a key": ({ http, command, put, get, client }) => ({
+  "a KV key with special characters is read and deleted without affecting similar keys": ({
+    http,
+    command,
+    put,
+    get,
+    client,
+  }) => ({
     create: (Key, mark) => put("txn", [{ KV: { Verb: "set", Key, Value: btoa(mark) } }]),
     names: () => get("kv/?keys"),
     reads: [
@@ -61,7 +67,12 @@ const kinds: Readonly<Record<string, (ways: Ways) => Kind>> = {
     ],
     removals: [http("DELETE kv/NAME"), command("kv delete NAME"), async (name) => `${await client.kv.delete(name)}`],
   }),
-  "a service of the agent": ({ http, command, put, get }) => ({
+  "an agent service with special characters in its ID is read and deregistered without affecting others": ({
+    http,
+    command,
+    put,
+    get,
+  }) => ({
     create: (name, mark) => put("agent/service/register", { ID: name, Name: name, Tags: [mark] }),
     names: async () => Object.keys(await get("agent/services")),
     reads: ["service", "health/service/id", "health/service/name"].map((route) => http(`GET agent/${route}/NAME`)),
@@ -72,7 +83,11 @@ const kinds: Readonly<Record<string, (ways: Ways) => Kind>> = {
       command("services deregister -node=n1 -id=NAME"),
     ],
   }),
-  "a check of the agent": ({ http, put, get }) => {
+  "an agent check with special characters in its ID is updated and deregistered without affecting others": ({
+    http,
+    put,
+    get,
+  }) => {
     const changedBy = (way: Way, Status: string): Way => {
       return async (name) => {
         await way(name);
@@ -87,7 +102,13 @@ const kinds: Readonly<Record<string, (ways: Ways) => Kind>> = {
       removals: [http("PUT agent/check/deregister/NAME")],
     };
   },
-  "a node with a service": ({ http, command, put, get, client }) => ({
+  "a catalog node and service with special characters are read and deregistered without affecting others": ({
+    http,
+    command,
+    put,
+    get,
+    client,
+  }) => ({
     create: (Node, mark) =>
       put("catalog/register", {
         Node,
@@ -104,7 +125,12 @@ const kinds: Readonly<Record<string, (ways: Ways) => Kind>> = {
     ],
     removals: [(Node) => put("catalog/deregister", { Node })],
   }),
-  "a config entry": ({ http, command, put, get }) => ({
+  "a config entry with special characters in its name is read and deleted without affecting others": ({
+    http,
+    command,
+    put,
+    get,
+  }) => ({
     create: (Name, mark) => put("config", { Kind: "service-defaults", Name, Meta: { mark } }),
     names: async () => (await get("config/service-defaults")).map(({ Name }: { Name: string }) => Name),
     reads: [http("GET config/service-defaults/NAME"), command("config read -kind=service-defaults -name=NAME")],
@@ -137,7 +163,7 @@ async function checkName(kind: Kind, name: string): Promise<void> {
 
 const start = () => createAgent({ config: { node_name: "n1" } });
 
-describe("a request acts on exactly the name that it was given", () => {
+describe("names with special characters", () => {
   for (const [title, kindOf] of Object.entries(kinds))
     it(title, async () => {
       await using agent = await start();
@@ -148,7 +174,7 @@ describe("a request acts on exactly the name that it was given", () => {
       );
     });
 
-  it("or fails, if an empty variable has made the name", async () => {
+  it("commands and requests with empty or dot path segments in a name never modify another key or entry", async () => {
     await using agent = await start();
     const { command, get, put } = waysAt(agent.url!);
     await command("kv put NAME old")("config/db");
@@ -156,12 +182,12 @@ describe("a request acts on exactly the name that it was given", () => {
     await command("kv delete -recurse NAME")("config//");
     await assert.rejects(command("kv delete -recurse NAME")("/"), /no key begins with \//);
     await assert.rejects(command("kv delete NAME")("/config/db"), /no key exists at \/config\/db/);
-    await assert.rejects(command("lock NAME true")("config//db"), /would lock another one/);
-    await assert.rejects(command("exec -prefix=NAME true")("a//../b"), /would name another one/);
+    await assert.rejects(command("lock NAME true")("config//db"), /would lock a different prefix/);
+    await assert.rejects(command("exec -prefix=NAME true")("a//../b"), /would resolve to a different prefix/);
     await assert.rejects(command("maint -enable -node=NAME")("n1/service/deregister"), /cannot be named in a path/);
     await assert.rejects(command("config delete -kind=proxy-defaults -name=NAME")("web"), /only "global" is supported/);
     await assert.rejects(put("config", { Kind: "proxy-defaults", Name: "web" }), /only "global" is supported/);
-    await assert.rejects(agent.fetch("/v1/kv/config/x/../db", { method: "DELETE" }), /would lead to another name/);
+    await assert.rejects(agent.fetch("/v1/kv/config/x/../db", { method: "DELETE" }), /would change its path/);
     assert.deepEqual(await get("kv/?keys"), ["config/db"]);
     assert.equal((await get("config/proxy-defaults")).length, 1);
   });

@@ -59,7 +59,7 @@ describe("another user of an agent's machine", needs, () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  it("cannot bind any port of the agent, at any IPv4 address and with any option", async () => {
+  it("another OS user cannot bind the agent's ports at any IPv4 address, even with SO_REUSEPORT", async () => {
     // The agent opens a further socket for an address at which it is asked.
     await run("dig", ["@127.0.0.5", "-p", `${agent.ports.dns}`, "+tries=1", "consul.service.consul"]).catch(() => undefined);
     const { http, dns, server, serfLan, serfWan } = agent.ports;
@@ -69,13 +69,13 @@ describe("another user of an agent's machine", needs, () => {
     assert.deepEqual(new Set(bound.trim().split("\n")), new Set([`udp ${http}`, `udp ${https}`, `udp ${server}`]));
   });
 
-  it("cannot bind the ports of HTTP and DNS at ::1, which clients of localhost try first", async () => {
+  it("another OS user cannot bind the agent's HTTP and DNS ports at ::1", async () => {
     const { http, dns } = agent.ports;
     const bound = await asOtherUser("perl", "-e", bindAll, "::1", `${http}`, `${dns}`);
     assert.equal(bound.replaceAll(`udp ${http}\n`, ""), "");
   });
 
-  it("cannot change any file of the agent, and reads only its process ID and public certificate", async () => {
+  it("another OS user can write none of the agent's files, and read only its PID file and CA certificate", async () => {
     await agent.request("PUT", "/v1/agent/service/register", JSON.stringify({ Name: "web", Check: { TTL: "1h" } }));
     await agent.request("PUT", "/v1/agent/check/pass/service:web");
     await agent.insist(["snapshot", "save", join(folder, "backup.snap")]);

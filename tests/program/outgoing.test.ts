@@ -50,7 +50,7 @@ function proxyTo(port: number, asked: string[]): http.Server {
   return proxy;
 }
 
-describe("the requests of an agent", () => {
+describe("outgoing HTTP requests of an agent", () => {
   const [trusted, stranger] = [secureServer("server"), secureServer("stranger")];
   const asked: string[] = [];
   const authorities = temporaryFolder();
@@ -97,27 +97,27 @@ describe("the requests of an agent", () => {
       assert.match(await outputOf(`https://${host}:${ports.trusted}/`, "passing"), /200 OK Output: I am the server$/);
   });
 
-  it("it refuses a server of another CA, unless it is told not to verify", async () => {
+  it("an HTTPS check rejects a certificate from an unknown CA unless TLSSkipVerify is set", async () => {
     const url = `https://127.0.0.1:${ports.stranger}/`;
     assert.match(await outputOf(url, "critical"), /x509: certificate signed by unknown authority/);
     assert.match(await outputOf(url, "passing", { TLSSkipVerify: true }), /I am the stranger$/);
   });
 
-  it("a check of another machine takes the proxy, with a tunnel for https", async () => {
+  it("an HTTP check of a remote host honors HTTP_PROXY and NO_PROXY, and uses CONNECT for HTTPS", async () => {
     assert.match(await outputOf("http://status.invalid/ok?x=1", "passing"), /Output: by proxy$/);
     assert.match(await outputOf("https://server.dc1.consul/", "passing"), /Output: I am the server$/);
     assert.deepEqual([...new Set(asked)], ["GET http://status.invalid/ok?x=1", "CONNECT server.dc1.consul:443"]);
     assert.match(await outputOf("http://direct.invalid/", "critical"), /lookup direct\.invalid/);
   });
 
-  it("a check of this machine never takes it, even if the address is written in a wrong way", async () => {
+  it("an HTTP check of loopback bypasses HTTP_PROXY, even with the IPv4 address in brackets", async () => {
     const web = http.createServer((_request, response) => response.end("near"));
     const port = await listening(web);
     assert.match(await outputOf(`http://[127.0.0.1]:${port}/`, "passing"), /Output: near$/);
     web.close();
   });
 
-  it("a command takes the proxy to an agent elsewhere", async () => {
+  it("the CLI reaches a remote agent through HTTP_PROXY", async () => {
     const env = { HTTP_PROXY: `127.0.0.1:${ports.proxy}`, CONSUL_HTTP_ADDR: "consul.invalid:8500" };
     const { stdout } = await run(consulPath, ["kv", "get", "a"], { env });
     assert.ok(asked.includes("GET http://consul.invalid:8500/v1/kv/a"), `${asked.join()}: ${stdout}`);

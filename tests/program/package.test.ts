@@ -49,13 +49,13 @@ describe("the npm package", () => {
   });
   after(() => rmSync(app, { recursive: true, force: true }));
 
-  it("brings the command consul", async () => {
+  it("the npm package installs a working `consul` command", async () => {
     const { code, stdout } = await start(program, "node_modules/.bin/consul", "version");
     assert.match(stdout, /^Consul v1\.21\.4\nProconsul v/);
     assert.equal(code, 0);
   });
 
-  it("has keywords, and every file that its README and the other documents link to", () => {
+  it("the npm package has keywords, and contains every file that its Markdown documents link to", () => {
     const installed = join(app, "node_modules/proconsul");
     const text = (file: string): string => readFileSync(join(installed, file), "utf8");
     assert.ok(JSON.parse(text("package.json")).keywords.includes("service-discovery"));
@@ -75,13 +75,13 @@ describe("the npm package", () => {
     ],
   };
   for (const starter of starters[runtime] ?? [])
-    it(`ignores the current folder under ${starter.join(" ")}`, async () => {
+    it(`${starter.join(" ")} consul loads no code or settings from the working directory`, async () => {
       const folder = mkdtempSync(join(app, "planted-"));
       plantIn(folder);
       await assertIgnored(folder, `PATH=${dirname(runtimeProgram("bun"))}:${process.env["PATH"]}`, ...starter, "consul");
     });
 
-  it("runs the README's agent, which prints what the comment says", async () => {
+  it("the README's embedded agent example runs from the npm package and prints the documented output", async () => {
     const [embedded = ""] = examples("README.md");
     writeFileSync(join(app, "readme.mjs"), embedded);
     const { code, stdout, stderr } = await start(["env", "NO_COLOR=1", ...program], "readme.mjs");
@@ -89,7 +89,7 @@ describe("the npm package", () => {
     assert.equal(code, 0, stderr);
   });
 
-  it("runs the embedding guide's agent inside a program", async () => {
+  it("the embedding guide's single-agent example runs from the npm package", async () => {
     const [embedded] = embedding;
     writeFileSync(join(app, "embedded.mjs"), embedded as string);
     const { code, stdout, stderr } = await start(program, "embedded.mjs");
@@ -98,7 +98,7 @@ describe("the npm package", () => {
     assert.equal(code, 0, stderr);
   });
 
-  it("runs the embedding guide's three agents, which find each other", async () => {
+  it("the embedding guide's three-agent example forms a cluster from the npm package", async () => {
     const [, agents] = embedding;
     const after = `
 console.log("members:", client.cluster.members("lan").map(({ name }) => name).sort().join(" "));
@@ -109,14 +109,14 @@ for (const agent of [client, server, first]) await agent.stop();`;
     assert.equal(code, 0, stderr);
   });
 
-  it("runs the embedding guide's cluster, and the process then ends by itself", async () => {
+  it("the embedding guide's createCluster() example runs from the npm package, and the process exits", async () => {
     writeFileSync(join(app, "cluster.mjs"), embedding.find((code) => code.includes("createCluster")) as string);
     const { code, stdout, stderr } = await start(program, "cluster.mjs");
     assert.equal(stdout, "still here\n", stderr);
     assert.equal(code, 0, stderr);
   });
 
-  it("has the types for the guide's plugins in TypeScript, and loads one", async () => {
+  it("the plugin guide's TypeScript plugins compile against the npm package, and `consul discover` loads one", async () => {
     const guide = new Page("docs/guides/plugins.md");
     for (const file of ["racks.ts", "census.ts"]) writeFileSync(join(app, file), guide.take(file), { mode: 0o644 });
     compile("racks.ts", "census.ts", ...nodeTypes);
@@ -133,7 +133,7 @@ for (const agent of [client, server, first]) await agent.stop();`;
     });
   };
 
-  it("compiles and runs the embedding guide's plugin, which adds an HTTP route", async () => {
+  it("the embedding guide's HTTP route plugin compiles and runs with the npm package", async () => {
     const [, , plugin] = embedding;
     writeFileSync(join(app, "plugin.ts"), plugin as string);
     compile("plugin.ts");
@@ -142,7 +142,7 @@ for (const agent of [client, server, first]) await agent.stop();`;
     assert.equal(code, 0, stderr);
   });
 
-  it("has one class AgentError, whichever entry brings it, and types for all entries", async () => {
+  it("the npm package's entry points are typed and share one AgentError class", async () => {
     writeFileSync(
       join(app, "typed.ts"),
       `import { createAgent } from "proconsul";
@@ -166,10 +166,10 @@ const unnamed: Plugin = { setup() {} };
   });
 
   for (const [place, guide] of Object.entries({
-    "its guide": examples("docs/guides/client.md").join("\n"),
+    "the client guide": examples("docs/guides/client.md").join("\n"),
     "the embedding guide": embedding.find((code) => code.includes("createClient")) as string,
   }))
-    it(`runs the client's listings in ${place}, which print what their comments say`, async () => {
+    it(`the proconsul/client examples in ${place} compile and print the documented output`, async () => {
       writeFileSync(join(app, "guide.ts"), guide);
       compile("guide.ts");
       await using agent = await createAgent();
@@ -181,7 +181,7 @@ const unnamed: Plugin = { setup() {} };
       assert.equal(code, 0, stderr);
     });
 
-  it("runs the two programs of the guide to Connect, which obey an intention and end by themselves", async () => {
+  it("the Connect guide's server and caller examples run from the npm package and obey an intention", async () => {
     const [serving, calling] = examples("docs/guides/connect.md");
     writeFileSync(join(app, "serving.mjs"), serving as string);
     writeFileSync(join(app, "calling.mjs"), calling as string);
@@ -222,14 +222,14 @@ console.log(typeof createRendezvous);`;
     assert.equal(stdout, "function\n", stderr);
   });
 
-  it("works by require", async () => {
+  it("the npm package loads with require()", async () => {
     writeFileSync(join(app, "required.cjs"), required);
     const { stdout, stderr } = await start(program, "required.cjs");
     assert.equal(stdout, "stored\n", stderr);
   });
 
   for (const format of ["cjs", "esm"] as const)
-    it(`works in a bundle of the format ${format}, away from node_modules`, async () => {
+    it(`the npm package works in an esbuild ${format} bundle without node_modules`, async () => {
       const outfile = join(temporaryFolder(), format === "cjs" ? "app.cjs" : "app.mjs");
       const stdin = { contents: required.replace(/const (.*) = require\((.*)\)/g, "import $1 from $2"), resolveDir: app };
       const { warnings } = await build({ ...bundling, stdin, outfile, format, platform: "node", conditions: [runtime] });
@@ -244,7 +244,7 @@ console.log(typeof createRendezvous);`;
       entries.map((entry, at) => `export * as entry${at} from "${join("proconsul", entry)}";\n`).join("");
 
     for (const condition of ["browser", "workerd"])
-      it(`bundles for ${condition} without a module of Node`, async () => {
+      it(`the npm package bundles for ${condition} without Node built-in modules`, async () => {
         const stdin = {
           contents: importing([".", "web", "edge", "plugin", "http", "server", "features", "client", "rendezvous"]),
           resolveDir: app,
@@ -253,7 +253,7 @@ console.log(typeof createRendezvous);`;
         assert.deepEqual(warnings, []);
       });
 
-    it("has types that need no others, for import, require and bundlers", () => {
+    it("the npm package's types compile without other type packages for import, require and bundlers", () => {
       const entries = importing(Object.keys(JSON.parse(readFileSync(join(root, "package.json"), "utf8")).exports));
       for (const file of ["all.mts", "all.cts"]) writeFileSync(join(app, file), entries);
       compile("all.mts", "all.cts");
@@ -263,7 +263,7 @@ console.log(typeof createRendezvous);`;
   }
 
   if (runtime === "deno")
-    it("serves the web UI from Deno's task", async () => {
+    it("`deno task consul` starts an agent that serves the web UI", async () => {
       const command = join(temporaryFolder(), "consul");
       writeFileSync(command, `#!/bin/sh\ncd "${root}" && exec "${runtimeProgram("deno")}" task -q consul "$@"\n`, {
         mode: 0o755,
@@ -277,7 +277,7 @@ console.log(typeof createRendezvous);`;
       }
     });
 
-  it("gives Deno's registry the same entries", () => {
+  it("deno.json exports the same entry points as package.json", () => {
     const manifest = (file: string) => JSON.parse(readFileSync(join(root, file), "utf8"));
     const { ".": onNode, ...others } = manifest("package.json").exports as Record<string, { readonly types: string }>;
     const types = Object.fromEntries(Object.entries(others).map(([name, entry]) => [name, entry.types]));

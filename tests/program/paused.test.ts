@@ -12,7 +12,7 @@ import { insist } from "../support/wait-limit.ts";
 const ttl = 5;
 
 describe("a server that was paused for longer than sessions live", () => {
-  it("keeps a session whose client has renewed it all the time", async () => {
+  it("a continuously renewed session survives a server pause of more than twice its TTL", async () => {
     const agent = await RunningAgent.start({ args: ["-dev", "-node=n1", `-hcl=session_ttl_min = "${ttl}s"`] });
     const created = await agent.request("PUT", "/v1/session/create", JSON.stringify({ TTL: `${ttl}s`, LockDelay: "0s" }));
     const id = JSON.parse(created.body).ID as string;
@@ -39,7 +39,7 @@ describe("a server that was paused for longer than sessions live", () => {
 });
 
 describe("an agent that runs for 50 ms and is paused for 450 ms, again and again", () => {
-  it("marks a check critical whose TTL is over", async () => {
+  it("a TTL check still expires on an agent that is paused 90% of the time", async () => {
     const agent = await RunningAgent.start();
     await agent.request("PUT", "/v1/agent/check/register", JSON.stringify({ Name: "ttl", TTL: "2s", Status: "passing" }));
     let isCritical = false;
@@ -61,7 +61,7 @@ describe("an agent that runs for 50 ms and is paused for 450 ms, again and again
 const libfaketime = spawnSync("faketime", ["-m", "now", "printenv", "LD_PRELOAD"], { encoding: "utf8" }).stdout?.trim();
 
 describe("a server whose wall clock is set", { skip: !libfaketime && "libfaketime is not installed" }, () => {
-  it("keeps a lock-delay for its duration, after a step forwards or backwards", async () => {
+  it("a lock-delay keeps its duration when the wall clock jumps forward or backward", async () => {
     const folder = mkdtempSync(join(tmpdir(), "wall-clock-"));
     const file = join(folder, "offset");
     writeFileSync(file, "+0");

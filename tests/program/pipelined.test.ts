@@ -45,17 +45,17 @@ const frame = (type: number, flags: number, stream: number, length: number): Byt
 
 const pipelines: readonly Pipeline[] = [
   { name: "requests", port: "http", question: utf8("GET /v1/kv/none HTTP/1.1\r\nHost: a\r\n\r\n"), answerBytesMin: 100 },
-  { name: "questions over TCP", port: "dns", question: dnsQuestion(), answerBytesMin: 40 },
-  { name: "plain calls", port: "server", opening: Uint8Array.of(firstByte.consul), question: call, answerBytesMin: 40 },
+  { name: "TCP queries", port: "dns", question: dnsQuestion(), answerBytesMin: 40 },
+  { name: "plain RPC calls", port: "server", opening: Uint8Array.of(firstByte.consul), question: call, answerBytesMin: 40 },
   {
-    name: "calls in a stream",
+    name: "RPC calls in a yamux stream",
     port: "server",
     opening: concat([Uint8Array.of(firstByte.multiplexV2), frame(1, 1, 1, 0)]),
     question: concat([frame(0, 0, 1, call.length), call]),
     answerBytesMin: 40,
   },
   {
-    name: "pings",
+    name: "yamux pings",
     port: "server",
     opening: Uint8Array.of(firstByte.multiplexV2),
     question: frame(2, 1, 0, 1),
@@ -84,7 +84,7 @@ function ask(port: number, pipeline: Pipeline): Promise<void> {
   });
 }
 
-describe("no turn of the event loop is long", needsTurnMeter, () => {
+describe("event loop blocking by pipelined requests", needsTurnMeter, () => {
   let agent: RunningAgent;
   let meter: TurnMeter;
 
@@ -97,7 +97,7 @@ describe("no turn of the event loop is long", needsTurnMeter, () => {
   after(() => agent?.stop());
 
   for (const pipeline of pipelines) {
-    it(`while ${pipeline.name} come all at once to the ${pipeline.port} port`, async () => {
+    it(`pipelined ${pipeline.name} on the ${pipeline.port} port do not block the event loop`, async () => {
       const turns: number[] = [];
       const askAll = async (): Promise<void> => {
         await Promise.all(Array.from({ length: connections }, () => ask(agent.ports[pipeline.port], pipeline)));

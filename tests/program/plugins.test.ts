@@ -45,9 +45,9 @@ async function followGuide(): Promise<void> {
 }
 
 describe("the guide to plugins", () => {
-  it("finds agents, and adds settings and a route", followGuide);
+  it("the plugin guide's auto-join plugins discover agents, and add settings and an HTTP route", followGuide);
 
-  it("serves a Hono app, and puts middleware around the API", async (test) => {
+  it("the plugin guide's greeter plugin serves a Hono app and wraps the HTTP API in middleware", async (test) => {
     const { cwd } = folderWith(filesOf("greeter.ts"));
     cpSync(join(root, "node_modules/hono"), join(cwd, "node_modules/hono"), { recursive: true });
     const agent = await RunningAgent.start({ cwd, args: ["-dev", "-plugin=greeter.ts"] });
@@ -57,7 +57,7 @@ describe("the guide to plugins", () => {
     assert.equal(headers["access-control-allow-origin"], "https://example.com");
   });
 
-  it("works at the leader, between agents, and in blocking queries", async (test) => {
+  it("the plugin guide's census plugin runs on the leader, calls other agents and serves blocking queries", async (test) => {
     const { cwd } = folderWith(filesOf("census.ts"));
     const start = async (...args: readonly string[]) => {
       const agent = await RunningAgent.start({ cwd, args: [...args, "-plugin=census.ts"], ready: /Synced node info/ });
@@ -78,11 +78,11 @@ describe("the guide to plugins", () => {
     assert.equal(await waiting, "2");
   });
 
-  it("has no listing that was not run", () => guide.assertAllTaken());
+  it("every code listing of the plugin guide is covered by a test", () => guide.assertAllTaken());
 });
 
-describe("plugins of one's own", () => {
-  it("are written by `plugin new` with a test, and serve `consul join`", async () => {
+describe("user-written plugins", () => {
+  it("`consul plugin new join` scaffolds a provider with passing tests that works in `consul join`", async () => {
     const { sh } = folderWith({});
     const { stdout } = await sh("consul plugin new join my-seeds");
     assert.equal((await sh(/Try it: +(.*)/.exec(stdout)![1]!)).stdout, "10.0.0.1\n");
@@ -98,7 +98,7 @@ describe("plugins of one's own", () => {
     assert.match(joined.stdout, /contacting 1 nodes/, joined.stderr);
   });
 
-  it("are written in TypeScript on request, but never under the name of a built-in provider", async () => {
+  it("`consul plugin new` writes TypeScript with -typescript, and rejects a built-in provider's name", async () => {
     const { sh } = folderWith({});
     const { stdout } = await sh("consul plugin new join typed -typescript");
     assert.match(stdout, /Wrote typed.mts and typed.test.mts/);
@@ -106,7 +106,7 @@ describe("plugins of one's own", () => {
     assert.match((await sh("consul plugin new join file")).stderr, /file is built in/);
   });
 
-  it("are not run by `validate` unless it is asked to", async () => {
+  it("`consul validate` runs plugin code only with -load-plugins", async () => {
     const { sh } = folderWith({ ...filesOf("agent.hcl"), "seeds.mjs": 'console.log("has run")' });
     const { stdout, stderr } = await sh("consul validate agent.hcl");
     assert.equal(stdout, "Configuration is valid!\n");
@@ -114,7 +114,7 @@ describe("plugins of one's own", () => {
     assert.equal((await sh("consul validate -load-plugins agent.hcl")).stdout, "has run\n");
   });
 
-  it("fail `validate` if they are broken, and the start if others may write to them", async () => {
+  it("`consul validate -load-plugins` rejects an invalid plugin, and `consul agent` a world-writable one", async () => {
     const { cwd, sh } = folderWith({ ...filesOf("agent.hcl"), "seeds.mjs": "export default 7" });
     const validated = await sh("consul validate -load-plugins agent.hcl");
     assert.match(validated.stderr, /validation failed: plugin .*seeds.mjs: A plugin is either/);
@@ -124,7 +124,7 @@ describe("plugins of one's own", () => {
     assert.equal(code, 1);
   });
 
-  it("are named for stray errors while the agent goes on, and stay over a reload", async () => {
+  it("an agent survives and logs a plugin's uncaught errors by name, and changing plugins needs a restart", async () => {
     const plugin = (name: string, start: string) => `export default { name: "${name}", setup: () => ({ start() { ${start} } }) }`;
     const { cwd } = folderWith({
       "timer.mjs": plugin("timer", 'setTimeout(() => { throw new Error("late"); }); setTimeout(() => { throw "bare"; });'),
@@ -145,7 +145,7 @@ describe("plugins of one's own", () => {
     }
   });
 
-  it("do not hide a mistake in the agent's own code", async () => {
+  it("an uncaught error in the agent's own code exits with 1 even when a plugin is loaded", async () => {
     // The signal makes a function of the agent fail with no plugin in its stack.
     const { cwd } = folderWith({
       "a.mjs": 'export default { name: "a", setup({ agent }) { process.on("SIGUSR2", agent.stats.bind(null)); } }',

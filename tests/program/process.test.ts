@@ -34,17 +34,17 @@ describe("the process of an agent", () => {
   });
   after(() => agent?.stop());
 
-  it("is called consul, and shows its flags", () => {
+  it("the agent process is named consul in /proc, and its command line shows its flags", () => {
     assert.equal(readFileSync(`/proc/${agent.pid}/comm`, "utf8"), "consul\n");
     assert.match(readFileSync(`/proc/${agent.pid}/cmdline`, "utf8").replaceAll("\0", " "), /consul agent -dev -node=n1/);
   });
 
-  it("goes on after every signal that Consul ignores", async () => {
+  it("the agent keeps running after every signal that Consul ignores", async () => {
     for (const signal of ignored) agent.signal(signal as NodeJS.Signals);
     assert.equal((await agent.request("GET", "/v1/status/leader")).status, 200);
   });
 
-  it("prints its metrics at SIGUSR1, and leaves no debugger open", async () => {
+  it("SIGUSR1 makes the agent print its metrics, and leaves no debugger port open", async () => {
     // The last complete interval has no counter if it ended in the middle of the start.
     await insist(
       async () => {
@@ -66,7 +66,7 @@ describe("the process of an agent", () => {
 describe("an agent under a service manager", () => {
   const watchdogOfParent = { WATCHDOG_USEC: "30000", WATCHDOG_PID: String(process.pid) };
 
-  it("sends keep-alive pings to a watchdog, again and again", async () => {
+  it("the agent sends repeated systemd watchdog pings when WATCHDOG_USEC is set", async () => {
     const manager = new NotifySocket(`@${temporaryFolder()}`);
     const agent = await RunningAgent.start({ env: { NOTIFY_SOCKET: manager.path, WATCHDOG_USEC: "300000" } });
     for (let signs = 0; signs < 3; ) if ((await manager.next()) === "WATCHDOG=1") signs++;
@@ -75,7 +75,7 @@ describe("an agent under a service manager", () => {
   });
 
   for (const kind of ["a file", "an abstract name"]) {
-    it(`tells it when it is ready, reloads and stops (${kind})`, async () => {
+    it(`the agent sends READY, RELOADING and STOPPING to a systemd NOTIFY_SOCKET that is ${kind}`, async () => {
       const folder = temporaryFolder();
       const manager = new NotifySocket(kind === "a file" ? join(folder, "notify") : `@${folder}`);
       const agent = await RunningAgent.start({ env: { NOTIFY_SOCKET: manager.path, ...watchdogOfParent } });
@@ -90,7 +90,7 @@ describe("an agent under a service manager", () => {
     });
   }
 
-  it("is not ready before it has joined the others that its configuration names", async () => {
+  it("an agent with -retry-join sends systemd READY only after it has joined a cluster", async () => {
     const manager = new NotifySocket(`@${temporaryFolder()}`);
     const { network } = await ownPortRange();
     const first = await RunningAgent.start({ address: `${network}.0.1`, args: ["-dev", "-node=first"] });
@@ -108,8 +108,8 @@ describe("an agent under a service manager", () => {
   });
 });
 
-describe("the command consul in a folder of somebody else", () => {
-  it("neither runs code that the folder names nor reads its settings", async () => {
+describe("`consul` in an untrusted working directory", () => {
+  it("`consul` loads no code or runtime settings from the working directory", async () => {
     const folder = temporaryFolder();
     plantIn(folder);
     await assertIgnored(folder, consulPath);

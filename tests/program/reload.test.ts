@@ -13,7 +13,7 @@ interface Check {
   readonly Status: string;
 }
 
-describe("an agent with services of files and of its API", () => {
+describe("reload and restart with services from config files and from the API", () => {
   const folder = temporaryFolder();
   const files = join(folder, "config");
   const args = [
@@ -44,7 +44,7 @@ describe("an agent with services of files and of its API", () => {
   });
   after(() => agent?.stop());
 
-  it("a reload changes nothing in the catalog when nothing changed in the files", async () => {
+  it("`consul reload` with unchanged config files changes nothing in the catalog", async () => {
     const before = await agent.request("GET", "/v1/health/state/any");
     const from = agent.output.length;
     assert.equal((await agent.consul(["reload"])).code, 0);
@@ -57,7 +57,7 @@ describe("an agent with services of files and of its API", () => {
     assert.doesNotMatch(agent.output, /Deregistered/);
   });
 
-  it("a reload with something wrong is refused, and everything stays", async () => {
+  it("`consul reload` with an invalid service fails, and keeps the existing services and checks", async () => {
     write("0.json", { service: { name: "wrong", check: { args: ["true"], interval: "1s" } } });
     const { code, stderr } = await agent.consul(["reload"]);
     rmSync(join(files, "0.json"));
@@ -69,7 +69,7 @@ describe("an agent with services of files and of its API", () => {
     assert.equal((await agent.request("PUT", "/v1/agent/check/pass/service:api")).status, 200);
   });
 
-  it("a file's check may be of a service that came through the API, also after a restart", async () => {
+  it("a check in a config file can refer to a service registered through the API, also after a restart", async () => {
     write("d.json", { check: { id: "more", name: "more", service_id: "api", ttl: "1h", status: "passing" } });
     assert.equal((await agent.consul(["reload"])).code, 0);
     await agent.stop();
@@ -77,7 +77,7 @@ describe("an agent with services of files and of its API", () => {
     assert.equal((await checks())["more"]?.Status, "passing");
   });
 
-  it("after a restart nobody is told that there are no services, whatever is asked and however soon", async () => {
+  it("a restarting agent's first successful HTTP and DNS responses already include its persisted services", async () => {
     /** "" as long as the agent gives no answer or an error. */
     const ask = (path: string) => (): Promise<string> =>
       agent.request("GET", path).then(
@@ -101,7 +101,7 @@ describe("an agent with services of files and of its API", () => {
     await Promise.all(first);
   });
 
-  it("a check of the API is critical after a restart until something is heard of its service", async () => {
+  it("a TTL check registered through the API is critical after a restart unless it has an unexpired update", async () => {
     await agent.request("PUT", "/v1/agent/check/register", '{"Name":"silent","TTL":"1h","Status":"passing"}');
     assert.equal((await checks())["silent"]?.Status, "passing");
     await agent.stop();
@@ -134,7 +134,7 @@ describe("an agent with -auto-reload-config whose files are a mounted config map
   });
   after(() => agent?.stop());
 
-  it("has the new version by itself, and keeps the last good one when a version is broken", async () => {
+  it("-auto-reload-config follows a Kubernetes ConfigMap update, and keeps the last valid configuration", async () => {
     const port = async (): Promise<number> => ((await agent.json("/v1/agent/service/web")) as { Port: number }).Port;
     mount("..2", '{"service": {"name": "web", "port": ');
     await agent.said(/Failed to reload configuration: error="?failed to parse .*web.json/);

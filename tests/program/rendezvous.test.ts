@@ -28,7 +28,7 @@ function startServer(node: string, token: string, endpoint: string): Promise<Run
 }
 
 describe("consul rendezvous", () => {
-  it("forms a cluster that outlives it, and that agents of other infrastructures do not join", async (test) => {
+  it("`consul rendezvous` forms a cluster that survives its outage and excludes other infrastructures", async (test) => {
     const directory = temporaryFolder();
     const token = await tokenCommand(directory, "create", "me/infrastructure");
     const flags = [`-port=${await freePorts(1)}`, "-lease=3s", `-cert-file=${pem("server")}`, `-key-file=${pem("server.key")}`];
@@ -72,7 +72,7 @@ describe("consul rendezvous", () => {
     assert.match(untrusting.stderr, /certificate/);
   });
 
-  it("manages tokens with a host and after its death, and names a corrupt file", async () => {
+  it("`consul rendezvous token` works with the server up or down, and a corrupt token file fails the startup", async () => {
     const directory = temporaryFolder();
     const host = await startRendezvous(directory);
     assert.equal(statSync(join(directory, "admin.json")).mode & 0o077, 0);
@@ -88,7 +88,7 @@ describe("consul rendezvous", () => {
     assert.deepEqual([code, stderr.split(". ")[0]], [1, `The file ${file} is corrupt`]);
   });
 
-  it("refuses a large body before it arrives", async (test) => {
+  it("`consul rendezvous` returns 413 for a large Content-Length before the body arrives", async (test) => {
     const host = await startRendezvous(temporaryFolder());
     test.after(() => host.stop("SIGKILL"));
     const socket = connect(Number(new URL(host.url).port), "127.0.0.1");
@@ -98,7 +98,7 @@ describe("consul rendezvous", () => {
     assert.match(String(answer), /^HTTP\/1.1 413 /);
   });
 
-  it("does not start with unusable TLS files", async () => {
+  it("`consul rendezvous` fails to start with swapped TLS certificate and key files", async () => {
     const swapped = [`-cert-file=${pem("server.key")}`, `-key-file=${pem("server")}`];
     await assert.rejects(startRendezvous(temporaryFolder(), swapped), /Error (serving|using)/);
   });
@@ -107,7 +107,7 @@ describe("consul rendezvous", () => {
     ["127.0.0.0/8", "192.0.2.7"],
     ["10.0.0.0/8", "127.0.0.1"],
   ])
-    it(`takes ${client} for the client if it trusts proxies in ${proxies}`, async () => {
+    it(`consul rendezvous -trusted-proxy=${proxies} logs ${client} as the client of a forwarded request`, async () => {
       const host = await startRendezvous(temporaryFolder(), [`-trusted-proxy=${proxies}`]);
       const headers = { "x-forwarded-for": "198.51.100.1, 192.0.2.7, 127.0.0.2" };
       await request(Number(new URL(host.url).port), "GET", "/v1/admin/tokens", undefined, headers);

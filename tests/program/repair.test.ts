@@ -40,14 +40,14 @@ describe("repairs from the command line", () => {
   });
   after(() => Promise.all([server, owner, far].map((agent) => agent?.stop())));
 
-  it("a failing check is listed, run, and run again when it is fixed", async () => {
+  it("`consul checks list -failing` shows a failing check, and `consul checks run` reruns it on its agent", async () => {
     await shows("checks list -failing -service=web", /Since\nowner +service:web +web +critical +20\S+Z\n$/);
     assert.match(await type("checks run -node=owner service:web"), /^2 .*FailuresInARow +1\n.*Target +grep\n/s);
     writeFileSync(mended, "all is well");
     assert.match(await type("checks run service:web", owner), /^0 .*passing.*FailuresInARow +0\n.*all is well/s);
   });
 
-  it("maintenance and removal reach the owner from another datacenter", async () => {
+  it("`consul maint -node` and `consul services deregister -node` reach an agent in another datacenter", async () => {
     await shows("catalog nodes -datacenter=dc1", /owner/, far);
     assert.equal(
       await type("maint -enable -reason=disks -node=owner -datacenter=dc1", far),
@@ -59,7 +59,7 @@ describe("repairs from the command line", () => {
     assert.deepEqual(Object.keys((await owner.json("/v1/agent/services")) as object), ["web"]);
   });
 
-  it("a reload switches repairs off, and keeps the time of a check", async () => {
+  it("reloading with disable_remote_repair rejects `consul maint -node`, and keeps a check's Since time", async () => {
     const since = async () =>
       /Since.*/.exec(await type("checks read service:web", owner))?.[0] ?? assert.fail("no time is shown");
     const before = await since();
@@ -69,21 +69,21 @@ describe("repairs from the command line", () => {
     assert.equal(await since(), before);
   });
 
-  it("a dead owner is named as such, and its service is removed from the catalog alone", async () => {
+  it("for a failed agent, `consul maint -node` fails and `services deregister -node` changes only the catalog", async () => {
     await owner.stop();
     await shows("maint -disable -node=owner", /^1 .*its status is "failed"/);
     assert.match(await type("services deregister -node=owner -id=web"), /^0 .*only the catalog has changed/s);
     assert.deepEqual(await server.json("/v1/catalog/service/web"), []);
   });
 
-  it("the times of checks survive a snapshot", async () => {
+  it("the Since times of `consul checks list` survive a snapshot save and restore", async () => {
     const before = await type("checks list -service=consul");
     assert.match(before, /passing +20/);
     for (const verb of ["save", "restore"]) assert.match(await type(`snapshot ${verb} ${join(folder, "snap")}`), /^0/);
     assert.equal(await type("checks list -service=consul"), before);
   });
 
-  it("a server without a leader is repaired, and still gives the lists of the web UI", async () => {
+  it("a server without a leader still serves `consul maint -node` and GET /v1/internal/ui/nodes", async () => {
     const group = await Group.start();
     try {
       const last = await group.follower();

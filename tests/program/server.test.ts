@@ -22,7 +22,7 @@ describe("consul agent -server -bootstrap -data-dir", () => {
     agent = await RunningAgent.start({ args: serverArgs(folder), ports: agent.ports });
   };
 
-  it("a write that was acknowledged survives kill -9", async () => {
+  it("a single server keeps acknowledged writes after kill -9", async () => {
     for (let at = 0; at < 50; at++)
       assert.equal((await agent.request("PUT", `/v1/kv/kept/${at}`, `value ${at}`)).body.trim(), "true");
     agent.signal("SIGKILL");
@@ -32,7 +32,7 @@ describe("consul agent -server -bootstrap -data-dir", () => {
     assert.equal(((await agent.json("/v1/kv/kept/?keys")) as string[]).length, 50);
   });
 
-  it("the node keeps its ID, and what was registered through the API is there again", async () => {
+  it("a restarted server keeps its node ID and the services and checks registered through the API", async () => {
     const id = async (): Promise<unknown> =>
       ((await agent.json("/v1/agent/self")) as { Config: { NodeID: string } }).Config.NodeID;
     const first = await id();
@@ -49,7 +49,7 @@ describe("consul agent -server -bootstrap -data-dir", () => {
     assert.ok("service:kept" in ((await agent.json("/v1/agent/checks")) as object));
   });
 
-  it("SIGHUP reloads and the agent goes on", async () => {
+  it("a server logs SIGHUP and keeps serving", async () => {
     agent.signal("SIGHUP");
     await agent.said(/Caught: signal=hangup/);
     assert.equal((await agent.request("GET", "/v1/status/leader")).status, 200);
@@ -72,7 +72,7 @@ describe("consul agent -server -bootstrap -data-dir", () => {
     });
   }
 
-  it("the command works through a symlink from another folder", async () => {
+  it("`consul` works through a symlink from another directory", async () => {
     const link = join(temporaryFolder(), "consul");
     symlinkSync(consulPath, link);
     const { run } = await import("../support/program.ts");

@@ -58,7 +58,7 @@ describe("a server with 300 file descriptors, and unauthenticated callers with 1
     await agent?.stop();
   });
 
-  it("serves another client, and writes its log", async () => {
+  it("a server whose file descriptors are exhausted by idle connections still accepts another client's writes", async () => {
     // On Deno, the listener has to be replaced first, which takes a second.
     await insist(
       () => ask(agent.ports.http, "127.0.0.1"),
@@ -68,13 +68,13 @@ describe("a server with 300 file descriptors, and unauthenticated callers with 1
     for (let at = 0; at < writes; at++) assert.equal((await agent.request("PUT", `/v1/kv/key${at}`, value)).status, 200);
   });
 
-  it("runs its checks", async () => {
+  it("a server whose file descriptors are exhausted by idle connections still runs its TCP checks", async () => {
     const check = { Name: "port", TCP: `127.0.0.1:${agent.ports.http}`, Interval: "1s" };
     assert.equal((await agent.request("PUT", "/v1/agent/check/register", JSON.stringify(check))).status, 200);
     await until<{ port: { Status: string } }>(agent, "/v1/agent/checks", ({ port }) => port.Status === "passing");
   });
 
-  it("serves the unauthenticated callers when they have closed their connections", async () => {
+  it("a server serves the clients that exhausted its file descriptors again once they close their connections", async () => {
     await Promise.all(
       sockets.map((socket) => {
         const closed = new Promise((resolve) => socket.once("close", resolve));

@@ -24,7 +24,7 @@ describe("consul snapshot", () => {
     agent = await RunningAgent.start({ args, ports: agent.ports });
   };
 
-  it("save writes a verified file for its owner alone, and leaves nothing else", async () => {
+  it("`consul snapshot save` writes a verified file with mode 0600, and leaves no temporary file", async () => {
     for (let at = 0; at < 40; at++) await put(`big/${at}`, String(at).repeat(20_000));
     await put("a", "1");
     const { stdout, stderr, code } = await agent.consul(["snapshot", "save", file]);
@@ -37,7 +37,7 @@ describe("consul snapshot", () => {
     );
   });
 
-  it("save writes into pipes and devices, replaces links, and fails on a full disk", async () => {
+  it("`consul snapshot save` writes to pipes and devices, replaces symlinks, and fails on /dev/full", async () => {
     const shell = (line: string) =>
       run("bash", ["-o", "pipefail", "-c", line], {
         cwd: folder,
@@ -64,7 +64,7 @@ describe("consul snapshot", () => {
     }
   });
 
-  it("inspect says what it is of, and so it does of one of the original Consul", async () => {
+  it("`consul snapshot inspect` prints the metadata of Proconsul and Consul snapshots", async () => {
     const own = await agent.consul(["snapshot", "inspect", file]);
     assert.match(own.stdout, /^ID {11}\d+-\d+-\d{13}\nSize {9}\d{6,}\nIndex {8}\d+\nTerm {9}\d+\nVersion {6}1\n\n$/, own.stderr);
     const consuls = await agent.consul(["snapshot", "inspect", join(root, "tests/vectors/consul-snapshot.snap")]);
@@ -74,7 +74,7 @@ describe("consul snapshot", () => {
     );
   });
 
-  it("restore brings everything back, wakes who waits, and the agent's own registration returns", async () => {
+  it("`consul snapshot restore` rolls back the keys, wakes blocking queries, and keeps the server's node", async () => {
     await put("a", "changed");
     await put("late", "x");
     const { headers } = await agent.request("GET", "/v1/kv/a");
@@ -88,7 +88,7 @@ describe("consul snapshot", () => {
     assert.ok(((await agent.json("/v1/catalog/nodes")) as { Node: string }[]).some(({ Node }) => Node === "s1"));
   });
 
-  it("what was restored is there after kill -9, and later writes have later indexes", async () => {
+  it("a restored snapshot survives kill -9, and later writes get higher indexes", async () => {
     await put("after", "1");
     const written = (await agent.json("/v1/kv/after")) as [{ ModifyIndex: number }];
     await restart();
@@ -99,7 +99,7 @@ describe("consul snapshot", () => {
     assert.ok(later[0].ModifyIndex > written[0].ModifyIndex);
   });
 
-  it("a file that is none changes nothing", async () => {
+  it("`consul snapshot restore` rejects a truncated file and leaves the state unchanged", async () => {
     const broken = join(folder, "broken.snap");
     const whole = readFileSync(file);
     writeFileSync(broken, whole.subarray(0, whole.length >> 1));
@@ -112,7 +112,7 @@ describe("consul snapshot", () => {
     assert.equal(await value("after"), "2");
   });
 
-  it("into a fresh server lifts its index above all in the file", async () => {
+  it("`consul snapshot restore` raises a new server's index above the snapshot's", async () => {
     const fresh = await RunningAgent.start({ args: ["-dev", "-node=s2"] });
     try {
       assert.equal((await fresh.consul(["snapshot", "restore", file])).code, 0);

@@ -18,7 +18,7 @@ const roles = ["server", "server", "client"] as const;
 const files = await Promise.all(roles.map((role) => tlsFiles(folder, authority, { role })));
 const firstFiles = files[0] as (typeof files)[number];
 
-describe("a running cluster without TLS", () => {
+describe("enabling TLS on a running cluster", () => {
   /** Each write needs both servers, so no connection can be missing unnoticed. */
   let agents: RunningAgent[] = [];
   const configure = (at: number, keys: object) => writeFileSync(join(folder, `${at}.json`), JSON.stringify(keys));
@@ -54,7 +54,7 @@ describe("a running cluster without TLS", () => {
   });
   after(() => Promise.all(agents.map((agent) => agent.stop())));
 
-  it("switches it on by three rounds of reloads, and fails no write", async () => {
+  it("TLS is enabled on a running cluster by three rounds of reloads, without a failed write", async () => {
     const failures: string[] = [];
     const counts = agents.map(() => 0);
     let isDone = false;
@@ -88,7 +88,7 @@ describe("a running cluster without TLS", () => {
     }
   });
 
-  it("then tells `consul info` over HTTPS how long the certificate lives", async () => {
+  it("`consul info` over HTTPS reports when the agent's certificate expires", async () => {
     const { ca_file, cert_file, key_file } = await tlsFiles(folder, authority, { role: "cli" });
     const flags = [
       `-http-addr=https://localhost:${httpsPort}`,
@@ -100,7 +100,7 @@ describe("a running cluster without TLS", () => {
     assert.match(`${info?.stdout}${info?.stderr}`, /\tcert_expires = \S+ \(in 364 days\)\n/);
   });
 
-  it("keeps to tls_min_version and tls_cipher_suites", async () => {
+  it("the HTTPS listener enforces tls_min_version and tls_cipher_suites after a reload", async () => {
     const isServed = (ciphers: string) =>
       new Promise<boolean>((resolve) => {
         const socket = tls.connect({ host: "127.0.0.1", port: httpsPort, ca: authority.ca, maxVersion: "TLSv1.2", ciphers });
@@ -124,7 +124,7 @@ describe("a running cluster without TLS", () => {
     }
   });
 
-  it("calls a watch's handler at an https URL", async () => {
+  it("a watch calls its HTTP handler at an https URL", async () => {
     const handler = https.createServer({ cert: readFileSync(firstFiles.cert_file), key: readFileSync(firstFiles.key_file) });
     const called = new Promise((resolve) =>
       handler.on("request", (request, response) => response.end(() => resolve(request.url))),

@@ -6,7 +6,7 @@ import { ownPortRange } from "../support/port-range.ts";
 import { consulPath, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 
 describe("consul tls init", () => {
-  it("makes the files of a cluster that only holders of a certificate can use", async () => {
+  it("`consul tls init` generates the files for a cluster whose HTTPS API requires a client certificate", async () => {
     const cwd = temporaryFolder();
     const { network } = await ownPortRange();
     const [first, second, third] = [`${network}.0.1`, `${network}.0.2`, `${network}.0.3`];
@@ -54,7 +54,7 @@ describe("consul tls init", () => {
     }
   });
 
-  it("writes no key through a link", async () => {
+  it("`consul tls` commands never write a private key through a symlink", async () => {
     const cwd = temporaryFolder();
     const tls = (line: string) => run(consulPath, ["tls", ...line.split(" ")], { cwd });
     for (const name of ["other-agent-ca-key.pem", "dc1-cli-consul-0-key.pem", "consul-tls"])
@@ -66,7 +66,7 @@ describe("consul tls init", () => {
     assert.ok(!readdirSync(cwd).includes("stolen"));
   });
 
-  it("writes nothing if an argument is wrong", async () => {
+  it("`consul tls init` and `cert create` write no files when an argument is invalid", async () => {
     const cwd = temporaryFolder();
     for (const [line, expected] of [
       ["init", /^Name each server/],

@@ -72,9 +72,9 @@ const register = (agent: RunningAgent, node: string, at: number, port = 80) =>
   );
 
 const attempts: readonly Attempt[] = [
-  { name: "many writes of keys", act: (agent) => fillKeys(agent, "k/", keys) },
+  { name: "many KV writes", act: (agent) => fillKeys(agent, "k/", keys) },
   {
-    name: "many registrations",
+    name: "many catalog registrations",
     act: (agent) => each(services, (at) => register(agent, at < servicesOnOneNode ? "large" : `n${at % 500}`, at)),
   },
   get("/v1/kv/?recurse"),
@@ -118,12 +118,12 @@ const attempts: readonly Attempt[] = [
     status: 400,
   },
   {
-    name: "a body of a megabyte with an unknown field",
+    name: "a request with a 1 MB unknown field name",
     act: (agent) => agent.request("PUT", "/v1/catalog/register", `{"${"\\u0001".repeat(170_000)}":1}`),
     status: 400,
   },
   {
-    name: "a body with as many fields as it may have",
+    name: "a request with nearly the maximum number of JSON fields",
     act(agent) {
       const meta = Array.from({ length: 7990 }, (_, at) => [`k${at}`, ""]);
       const body = JSON.stringify({ Node: "full", Address: "10.0.0.3", NodeMeta: Object.fromEntries(meta) });
@@ -131,7 +131,7 @@ const attempts: readonly Attempt[] = [
     },
   },
   {
-    name: "the end of a session with many locks",
+    name: "destroying a session with many locks",
     async prepare(agent) {
       const { body } = await agent.request("PUT", "/v1/session/create", '{"Behavior":"delete","LockDelay":"1s"}');
       session = JSON.parse(body).ID;
@@ -141,12 +141,12 @@ const attempts: readonly Attempt[] = [
     act: (agent) => agent.request("PUT", `/v1/session/destroy/${session}`),
   },
   {
-    name: "the end of a node with many services",
+    name: "deregistering a node with many services",
     prepare: (agent) => each(2000, (at) => register(agent, "gone", at)),
     act: (agent) => agent.request("PUT", "/v1/catalog/deregister", '{"Node":"gone"}'),
   },
   {
-    name: "the end of a large tree",
+    name: "deleting a large KV tree",
     prepare: (agent) => fillKeys(agent, "tree/", locks),
     act: (agent) => agent.request("DELETE", "/v1/kv/tree/?recurse"),
   },
@@ -172,11 +172,11 @@ const attempts: readonly Attempt[] = [
     },
   },
   get("/v1/catalog/node/crowded"),
-  { name: "a snapshot", act: (agent) => agent.request("GET", "/v1/snapshot") },
+  { name: "saving a snapshot", act: (agent) => agent.request("GET", "/v1/snapshot") },
 ];
 let session = "";
 
-describe("no turn of the event loop is long", needsTurnMeter, () => {
+describe("event loop blocking by large requests", needsTurnMeter, () => {
   let agent: RunningAgent;
   let meter: TurnMeter;
 
@@ -188,7 +188,7 @@ describe("no turn of the event loop is long", needsTurnMeter, () => {
   after(() => agent?.stop());
 
   for (const { name, prepare, act, status = 200 } of attempts) {
-    it(`during ${name}`, async () => {
+    it(`the event loop is not blocked by ${name}`, async () => {
       const turns: number[] = [];
       do {
         await prepare?.(agent);

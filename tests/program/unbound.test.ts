@@ -107,13 +107,13 @@ describe("Unbound with strict minimisation of query names", { skip: missingProgr
   after(() => Promise.all(Object.values(agents).map((agent) => agent.stop())));
 
   for (const role of ["server", "client"] as const)
-    it(`resolves every form of name through a ${role} agent, which still denies unknown names`, async (test) => {
+    it(`Unbound with strict QNAME minimisation resolves every form of DNS name through a ${role} agent`, async (test) => {
       const resolver = await startUnbound(test, agents[role]);
       for (const name of missing) assert.equal(await lookUp(agents[role], name), "NXDOMAIN", name);
       for (const [name, type, data] of existing) assert.deepEqual(await lookUp(resolver, name, type), [data], name);
     });
 
-  it("resolves a name that a template of prepared queries splits at a dot", async (test) => {
+  it("Unbound with strict QNAME minimisation resolves a dotted name of a prepared query template", async (test) => {
     const Template = { Type: "name_prefix_match", Regexp: "^of-(\\w+)\\.(\\w+)$" };
     const query = { Name: "of-", Template, Service: { Service: `\${match(1)}`, Tags: [`\${match(2)}`] } };
     const { ID } = JSON.parse((await agents.server.request("POST", "/v1/query", JSON.stringify(query))).body);

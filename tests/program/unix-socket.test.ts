@@ -5,7 +5,7 @@ import { assert, describe, it } from "../support/harness.ts";
 import { consulPath, freePorts, run, RunningAgent, temporaryFolder } from "../support/program.ts";
 
 describe("an agent at a Unix socket", () => {
-  it("gives it the owner, the group and the mode of the configuration", async () => {
+  it("unix_sockets sets the owner, group and mode of the HTTP socket, and rejects an unknown user", async () => {
     const socket = join(temporaryFolder(), "api");
     const args = (access: string) => [
       "-dev",
@@ -22,7 +22,7 @@ describe("an agent at a Unix socket", () => {
     );
   });
 
-  it("takes the socket over from one that was killed, but not from one that runs", async () => {
+  it("an agent replaces the Unix socket of a killed agent, but not that of a running one", async () => {
     const socket = join(temporaryFolder(), "api");
     const http = `addresses { http = "127.0.0.1 unix://${socket}" }`;
     const members = () => run(consulPath, ["members"], { env: { CONSUL_HTTP_ADDR: `unix://${socket}` } });

@@ -72,7 +72,7 @@ describe("watches in a configuration directory", () => {
     await agent?.stop();
   });
 
-  it("a script gets what there is at the start, and each change", async () => {
+  it("a key watch runs its script with the initial value and with each change", async () => {
     assert.deepEqual((await lines(output, "key", 1))[0]?.replace(/^\d+ /, ""), "null");
     await agent.consul(["kv", "put", "-flags=18446744073709551615", "redis/config", "a<b"]);
     const line = (await lines(output, "key", 2))[1] as string;
@@ -85,7 +85,7 @@ describe("watches in a configuration directory", () => {
     await agent.said(/\[DEBUG\] agent: watch handler output: watch_handler=\[\S+write.sh, key\] output="wrote key\\n"/);
   });
 
-  it("a script in the deprecated form follows a service", async () => {
+  it("a service watch with the deprecated `handler` field runs its script and logs a warning", async () => {
     assert.match(agent.output, /\[WARN\] {2}agent: The 'handler' field in watches has been deprecated/);
     assert.deepEqual((await lines(output, "service", 1))[0]?.replace(/^\d+ /, ""), "[]");
     await agent.consul(["services", "register", "-name=web", "-port=80"]);
@@ -94,7 +94,7 @@ describe("watches in a configuration directory", () => {
     assert.equal(shown[0].Node.Node, "n1");
   });
 
-  it("a URL gets the same, with the index and the configured headers", async () => {
+  it("a watch's HTTP handler receives the result with X-Consul-Index and the configured headers", async () => {
     if (received.length < 2) await new Promise<void>((resolve) => (onReceived = () => received.length >= 2 && resolve()));
     const { index, own, body } = received[1] as (typeof received)[number];
     assert.equal(own, "one, two");
@@ -102,7 +102,7 @@ describe("watches in a configuration directory", () => {
     await agent.said(/\[DEBUG\] agent: http watch handler output: watch=http:\S+hook output=thanks/);
   });
 
-  it("a reload begins those that were added, and is refused where one is wrong", async () => {
+  it("`consul reload` starts added watches, and fails on a watch without a handler", async () => {
     writeFileSync(join(folder, "more.hcl"), `watches = [{ type = "nodes", args = ["${script}", "nodes"] }]`);
     assert.equal((await agent.consul(["reload"])).code, 0);
     assert.match((await lines(output, "nodes", 1))[0] as string, /^\d+ \[\{"ID":"[^"]+","Node":"n1"/);
@@ -113,14 +113,14 @@ describe("watches in a configuration directory", () => {
     assert.match(stderr, /Failed reloading watches: Must define a watch handler/);
   });
 
-  it("an agent stops with its watches, and tells no error", async () => {
+  it("an agent with watches shuts down without logging an error", async () => {
     const from = agent.output.length;
     agent.signal("SIGINT");
     await agent.ended();
     assert.doesNotMatch(agent.output.slice(from), /\[ERROR\]/);
   });
 
-  it("one that is wrong stops the start after the banner, in Consul's words", async () => {
+  it("`consul agent` exits with 1 and Consul's error message for an invalid watch", async () => {
     const { code, stdout } = await run(consulPath, [
       "agent",
       "-dev",
@@ -136,7 +136,7 @@ describe("watches in a configuration directory", () => {
 });
 
 describe("watches of a client agent", () => {
-  it("follow what its servers hold, and begin when it has found one", async () => {
+  it("a watch on a client agent starts once a server is known, and follows the server's keys", async () => {
     const output = temporaryFolder();
     const server = await RunningAgent.start({ args: ["-dev", "-node=s1"] });
     const watches = `watches = [{ type = "keyprefix" prefix = "a/" args = ["sh", "-c", "cat >> ${output}/keys"] }]`;
@@ -162,7 +162,7 @@ describe("watches of a client agent", () => {
 });
 
 describe("log files", () => {
-  it("are begun at each start and when they are full, and so many are kept", async () => {
+  it("-log-file creates timestamped files, rotates at -log-rotate-bytes and prunes to -log-rotate-max-files", async () => {
     const folder = temporaryFolder();
     writeFileSync(join(folder, "agent.txt"), "what was there\n");
     const args = ["-dev", `-log-file=${folder}/agent.txt`, "-log-rotate-bytes=200", "-log-rotate-max-files=2"];
@@ -179,7 +179,7 @@ describe("log files", () => {
     assert.match(last, /\[INFO\] {2}agent: Exit code: code=1\n$/);
   });
 
-  it("that cannot be made stop the start", async () => {
+  it("`consul agent` exits with 1 when -log-file cannot be created", async () => {
     const { code, stderr } = await run(consulPath, ["agent", "-dev", "-log-file=/nonexistent/agent"]);
     assert.equal(code, 1);
     assert.match(stderr, /^==> Failed to setup logging: open \/nonexistent\/agent-\d{19}\.log: no such file or directory/);

@@ -26,8 +26,8 @@ async function ask({ fetch }: Agent, line: string, body?: unknown, token = "") {
   return JSON.parse(text || "null");
 }
 
-describe("as the Go client of Consul 1.21 expects, an agent", () => {
-  it("shows all limits in the defaults of an ingress gateway, and only the given ones of its services", async () => {
+describe("responses that the Go client of Consul 1.21 expects", () => {
+  it("GET /v1/config/ingress-gateway returns all limits in Defaults, and only the set ones in a service", async () => {
     await using agent = await createAgent();
     const Listeners = [{ Port: 1, Protocol: "tcp", Services: [{ Name: "a", Hosts: null, MaxConnections: 7 }] }];
     await ask(agent, "PUT config", { Kind: "ingress-gateway", Name: "g", Defaults: { MaxConnections: 5 }, Listeners });
@@ -36,7 +36,7 @@ describe("as the Go client of Consul 1.21 expects, an agent", () => {
       assert.deepEqual([read.Defaults, read.Listeners], [Defaults, Listeners]);
   });
 
-  it("keeps the headers, certificates and limits of an ingress gateway through a compare-and-set", async () => {
+  it("PUT /v1/config?cas keeps the headers, TLS settings and limits of an ingress gateway", async () => {
     await using agent = await createAgent();
     await ask(agent, "PUT config", { Kind: "proxy-defaults", Name: "global", Config: { protocol: "http" } });
     const PassiveHealthCheck = { Interval: 500_000_000, MaxFailures: 20 };
@@ -63,7 +63,7 @@ describe("as the Go client of Consul 1.21 expects, an agent", () => {
     assert.deepEqual([read.Meta, read.Listeners, read.Defaults.PassiveHealthCheck], [entry.Meta, Listeners, PassiveHealthCheck]);
   });
 
-  it("shows the lifetime of the CA's root, and takes its configuration back with nanoseconds", async () => {
+  it("/v1/connect/ca/configuration returns RootCertTTL, and accepts TTLs in nanoseconds", async () => {
     await using agent = await createAgent();
     const first = await ask(agent, "GET connect/ca/configuration");
     assert.deepEqual(first.Config, { IntermediateCertTTL: "8760h", LeafCertTTL: "72h", RootCertTTL: "87600h" });
@@ -75,14 +75,14 @@ describe("as the Go client of Consul 1.21 expects, an agent", () => {
     assert.deepEqual([second.Config, second.State], [Config, { foo: "bar" }]);
   });
 
-  it("names the ACLs as the reason of a default authorization, even if they are off", async () => {
+  it("POST /v1/agent/connect/authorize gives ACLs as the reason for the default, even with ACLs off", async () => {
     await using agent = await createAgent();
     const question = { Target: "foo", ClientCertSerial: "fake", ClientCertURI: "spiffe://a.consul/ns/default/dc/ny1/svc/web" };
     const verdict = { Authorized: true, Reason: "Default behavior configured by ACLs" };
     assert.deepEqual(await ask(agent, "POST agent/connect/authorize", question), verdict);
   });
 
-  it("has the host name in its gauges, even if nothing collects them", async () => {
+  it("gauge names include the hostname even when no telemetry sink is configured", async () => {
     await using agent = await createAgent({ config: { telemetry: { disable_hostname: false } } });
     await insist(
       async () => JSON.stringify(await ask(agent, "GET agent/metrics")),
@@ -90,7 +90,7 @@ describe("as the Go client of Consul 1.21 expects, an agent", () => {
     );
   });
 
-  it("lists tokens by one filter, and refuses two", async () => {
+  it("GET /v1/acl/tokens filters by service name, and rejects two filters at once", async () => {
     await using agent = await createAgent({ config: aclConfig });
     const asRoot = (line: string, body?: unknown) => ask(agent, line, body, managementSecret);
     const token = await asRoot("PUT acl/token", { ServiceIdentities: [{ ServiceName: "s" }] });
@@ -100,7 +100,7 @@ describe("as the Go client of Consul 1.21 expects, an agent", () => {
       await assert.rejects(asRoot(`GET acl/tokens?${filters}`), { message });
   });
 
-  it("explains the anonymous token, and an unknown one before the bootstrap", async () => {
+  it("403 errors explain the anonymous token, and that ACLs are not bootstrapped yet", async () => {
     await using agent = await createAgent({ config: { acl: { enabled: true, default_policy: "deny" } } });
     const list = (token: string) => ask(agent, "GET acl/tokens", undefined, token);
     await assert.rejects(list(""), {
@@ -115,7 +115,7 @@ describe("as the Go client of Consul 1.21 expects, an agent", () => {
     await assert.rejects(list("root"), { message: "403 ACL not found" });
   });
 
-  it("gives a service Consul's ContentHash", async () => {
+  it("GET /v1/agent/service/:id returns the same ContentHash as Consul 1.21 for a service", async () => {
     await using agent = await createAgent();
     const Checks = [{ TTL: "15s" }, { TTL: "30s" }];
     await ask(agent, "PUT agent/service/register", { Name: "foo", Tags: ["bar", "baz"], Port: 8000, Checks });
@@ -133,7 +133,7 @@ describe("as the Go client of Consul 1.21 expects, an agent", () => {
     });
   });
 
-  it("gives a proxy the ContentHash that the recordings have", async () => {
+  it("GET /v1/agent/service/:id returns the same ContentHash as Consul 1.21 for a sidecar proxy", async () => {
     await using agent = await createAgent();
     const Config = { protocol: "http" };
     const Upstreams = [{ DestinationName: "web", LocalBindPort: 9191, Config }];
@@ -142,7 +142,7 @@ describe("as the Go client of Consul 1.21 expects, an agent", () => {
     assert.equal((await ask(agent, "GET agent/service/m-sidecar-proxy")).ContentHash, "7a533b08fd5e803b");
   });
 
-  it("expands a token with the settings of the server, if it is a client", async () => {
+  it("GET /v1/acl/token/:id?expanded on a client agent returns the server's ACL settings", async () => {
     await using server = await createAgent({ config: { ...aclConfig, node_name: "s" } });
     const acl = { enabled: true, down_policy: "deny", tokens: { default: managementSecret } };
     await using client = await createAgent({ config: { acl, server: false, node_name: "c", retry_join: [server.joinAddress] } });
@@ -150,7 +150,7 @@ describe("as the Go client of Consul 1.21 expects, an agent", () => {
     assert.deepEqual([read.ResolvedByAgent, read.AgentACLDefaultPolicy, read.AgentACLDownPolicy], ["s", "deny", "extend-cache"]);
   });
 
-  it("says in the summary of a service whether it has proxies, and whether all are transparent", async () => {
+  it("GET /v1/internal/ui/services reports ConnectedWithProxy, TransparentProxy and ConnectNative", async () => {
     await using agent = await createAgent();
     const sidecar = (Mode: string) => ({ SidecarService: { Proxy: { Mode } } });
     const instances = { a1: sidecar("transparent"), b1: sidecar(""), b2: sidecar("transparent"), c1: { Native: true } };
@@ -169,8 +169,8 @@ describe("as the Go client of Consul 1.21 expects, an agent", () => {
   });
 });
 
-describe("as Consul 1.21 does, an agent", () => {
-  it("gives the settings of autopilot that a write lacks their defaults", async () => {
+describe("behaviour derived from the source of Consul 1.21", () => {
+  it("PUT /v1/operator/autopilot/configuration resets omitted settings to their defaults", async () => {
     await using agent = await createAgent();
     const write = async (settings: object) => {
       await ask(agent, "PUT operator/autopilot/configuration", settings);
@@ -182,7 +182,7 @@ describe("as Consul 1.21 does, an agent", () => {
     assert.deepEqual(await write({ MinQuorum: 3 }), [true, "200ms", 250, "10s"]);
   });
 
-  it("refuses a Connect-native service that has neither a port nor a socket", async () => {
+  it("agent and catalog registration reject a Connect-native service without a port or socket path", async () => {
     await using agent = await createAgent();
     const Connect = { Native: true };
     const atAgent = (more: object) => ask(agent, "PUT agent/service/register", { Name: "a", Connect, ...more });
@@ -194,13 +194,13 @@ describe("as Consul 1.21 does, an agent", () => {
       await Promise.all([atAgent(more), inCatalog(more)]);
   });
 
-  it("takes a check whose node differs from that of its registration only in case", async () => {
+  it("PUT /v1/catalog/register accepts a check whose node name differs only in case", async () => {
     await using agent = await createAgent();
     await ask(agent, "PUT catalog/register", { Node: "far", Address: "192.0.2.1", Check: { Node: "FAR", Name: "c" } });
     assert.equal((await ask(agent, "GET health/node/far"))[0].CheckID, "c");
   });
 
-  it("denies the health of a hidden service's proxies and gateways, and has no such name in DNS", async () => {
+  it("Connect and ingress lookups without service:read return 403 from /v1/health and NXDOMAIN from DNS", async () => {
     const ports = { dns: 0 };
     await using server = await createAgent({ config: { ...aclConfig, ports } });
     const config = { ...aclConfig, ports, server: false, node_name: "c", retry_join: [server.joinAddress] };
@@ -220,7 +220,7 @@ describe("as Consul 1.21 does, an agent", () => {
     }
   });
 
-  it("answers a blocking query for the usage only after a change", async () => {
+  it("GET /v1/operator/usage with ?index blocks until the catalog changes", async () => {
     await using agent = await createAgent();
     const register = (Node: string) => ask(agent, "PUT catalog/register", { Node, Address: "192.0.2.1" });
     await register("first");
@@ -232,7 +232,7 @@ describe("as Consul 1.21 does, an agent", () => {
     assert.ok((await waiting).Index > Index);
   });
 
-  it("leaves a datacenter that refuses out of the global usage", async () => {
+  it("GET /v1/operator/usage?global omits a datacenter that denies the token", async () => {
     await using agent = await createAgent();
     await using other = await createAgent({ config: { ...aclConfig, datacenter: "dc2" } });
     await agent.cluster.join([formatAddress(other.api.addresses("serf_wan")[0] as Address)], "wan");

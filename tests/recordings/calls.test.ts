@@ -52,7 +52,7 @@ const ofHttp = {
 };
 
 describe("the recorded calls of Consul 1.21", () => {
-  it("our server answers the RPC calls of a real client as Consul did", async () => {
+  it("a server's responses to a Consul 1.21 client's recorded RPC calls match the recording", async () => {
     const { server, rpc } = await recordedServer({ connect });
     await using _ = server;
     await registerRecordedClient(server, {
@@ -64,7 +64,7 @@ describe("the recorded calls of Consul 1.21", () => {
     replay.finish();
   });
 
-  it("our client answers the HTTP requests as Consul's did", async () => {
+  it("a client agent's HTTP responses match those recorded from Consul 1.21", async () => {
     await using server = (await recordedServer({ connect })).server;
     await using client = await recordedClient(server);
     const replay = new Replay(ofHttp);
@@ -78,7 +78,7 @@ describe("the recorded calls of Consul 1.21", () => {
     replay.finish();
   });
 
-  it("our agents describe themselves, and their tags, as Consul's did", async () => {
+  it("GET /v1/agent/self and the Serf tags match those recorded from Consul 1.21", async () => {
     await using server = (await recordedServer({ bootstrap: true })).server;
     await using client = await recordedClient(server);
     const replay = new Replay({
@@ -98,7 +98,7 @@ describe("the recorded calls of Consul 1.21", () => {
     replay.finish();
   });
 
-  it("our server drops unhealthy instances, which a real client leaves to it", async () => {
+  it("the Health.ServiceNodes RPC filters unhealthy instances by HealthFilterType", async () => {
     const { server, rpc } = await recordedServer();
     await using _ = server;
     for (const Status of ["critical", "passing", "warning"]) {
@@ -116,7 +116,7 @@ describe("the recorded calls of Consul 1.21", () => {
     assert.deepEqual(found, [["critical", "passing", "warning"], ["passing", "warning"], ["passing"]]);
   });
 
-  it("our server counts in all datacenters if a client asks for that", async () => {
+  it("the Operator.Usage RPC with Global returns the usage of all datacenters", async () => {
     const first = await recordedServer();
     await using server = first.server;
     await using other = (await recordedServer({ datacenter: "dc2" })).server;
@@ -127,7 +127,7 @@ describe("the recorded calls of Consul 1.21", () => {
     assert.deepEqual([...new Fields(reply).fields("Usage").names()].sort(), ["dc1", "dc2"]);
   });
 
-  it("force-leave with ?wan leaves the members of the LAN pool alone", async () => {
+  it("PUT /v1/agent/force-leave with ?wan does not match members of the LAN pool", async () => {
     await using server = (await recordedServer()).server;
     await using _client = await recordedClient(server);
     await insist(
@@ -138,7 +138,7 @@ describe("the recorded calls of Consul 1.21", () => {
     assert.match(await response.text(), /No node found with name 'c'/);
   });
 
-  it("?merge-central-config shows a proxy with its defaults, and waits for their change", async () => {
+  it("?merge-central-config merges service-defaults into a proxy, and blocks until they change", async () => {
     await using server = (await recordedServer()).server;
     await using client = await recordedClient(server);
     const Service = { Kind: "connect-proxy", Service: "proxy", Port: 1, Proxy: { DestinationServiceName: "web" } };
@@ -161,7 +161,7 @@ describe("the recorded calls of Consul 1.21", () => {
     }
   });
 
-  it("service-defaults without a protocol mean tcp, whatever proxy-defaults say", async () => {
+  it("service-defaults without a protocol mean tcp, regardless of proxy-defaults", async () => {
     await using server = (await recordedServer()).server;
     const listener = (Protocol: string) => ({
       Kind: "ingress-gateway",
@@ -181,7 +181,7 @@ describe("the recorded calls of Consul 1.21", () => {
     assert.deepEqual(statuses, [200, 200, 200, 200, 200, 500]);
   });
 
-  it("the list of peerings needs the rule for peering, or else that for operator", async () => {
+  it("GET /v1/peerings requires peering:read, falling back to the operator rule", async () => {
     await using server = (await recordedServer()).server;
     const put = async (path: string, body: object) =>
       (await server.fetch(`/v1/acl/${path}`, { method: "PUT", headers, body: JSON.stringify(body) })).json();

@@ -24,7 +24,7 @@ const intended = {
 
 describe("the recordings of Consul 1.21", () => {
   for (const [name, differences] of Object.entries(intended))
-    it(`${name} is answered alike`, async () => {
+    it(`responses match the Consul 1.21 recording ${name}`, async () => {
       const { server, rpc } = await recordedServer();
       await using _ = server;
       const replay = new Replay(differences);

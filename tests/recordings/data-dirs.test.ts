@@ -35,7 +35,7 @@ function withoutResults(checks: Checks): Checks {
 
 describe("the data directory of a client agent", () => {
   for (const [version, intended] of Object.entries(differences))
-    it(`of Consul ${version} gives its services, checks, TTL states, maintenance and tokens`, async () => {
+    it(`a client loads services, checks, TTL states, maintenance and tokens from a Consul ${version} data directory`, async () => {
       const folder = `data-dirs/${version}`;
       const { config, tokens } = recording<{ config: object; tokens: Record<string, string> }>(`${folder}/made-by`);
       await using server = (await recordedServer()).server;

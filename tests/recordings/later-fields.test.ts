@@ -31,8 +31,8 @@ const proxy = {
 };
 const later = { Kind: "connect-proxy", SocketPath: "/run/proxy", Locality, Proxy: proxy };
 
-describe("the later fields of a service", () => {
-  it("come back from the catalog, whichever way they took", async () => {
+describe("service fields added after Consul 1.8", () => {
+  it("service fields added after Consul 1.8 round-trip through agent, catalog and txn registration", async () => {
     await using server = (await recordedServer()).server;
     await using client = await recordedClient(server, { locality: { region: "eu", zone: "a" } });
     const headers = { "X-Consul-Token": "root" };
@@ -56,7 +56,7 @@ describe("the later fields of a service", () => {
     }
   });
 
-  it("a transaction cannot make a proxy for a service that its token may not write", async () => {
+  it("PUT /v1/txn rejects a proxy whose destination service the token may not write", async () => {
     await using agent = await createAgent({ listen: "none", config: { ...aclConfig, node_name: "x" } });
     const body = JSON.stringify([{ Service: { Verb: "set", Node: "x", Service: { Service: "p", ...later } } }]);
     const statusWith = async (token: string) =>

@@ -55,7 +55,7 @@ async function replayCalls(calls: readonly RecordedCall[], steps: readonly Excha
 const secondarySteps = httpRecording("http/secondary").filter(({ request }) => request.path.startsWith("/v1/con"));
 
 describe("a sidecar", () => {
-  it("at a real client gets its defaults, intentions and chains from our server", () =>
+  it("a server returns defaults, intentions and discovery chains to a Consul 1.21 sidecar's recorded RPCs", () =>
     replayCalls(
       rpcRecording("rpc/sidecar"),
       httpRecording("http/sidecar"),
@@ -68,7 +68,7 @@ describe("a sidecar", () => {
       }),
     ));
 
-  it("at our client gets the same defaults", async () => {
+  it("a client agent merges central defaults into a sidecar as recorded from Consul 1.21", async () => {
     const { server } = await recordedServer();
     await using _ = server;
     await using client = await recordedClient(server, { enable_central_service_config: true });
@@ -97,7 +97,7 @@ describe("a sidecar", () => {
 });
 
 describe("a secondary datacenter", () => {
-  it("of Consul gets config entries and intentions from our primary", () => {
+  it("a primary serves config entries and intentions to a Consul 1.21 secondary's recorded RPCs", () => {
     // A list that blocked is asked after the write that woke it, so that it shows no later write.
     const calls = callsIn("secondary-to-primary").map(({ answered_during, ...call }) => ({
       ...call,
@@ -112,7 +112,7 @@ describe("a secondary datacenter", () => {
     );
   });
 
-  it("of Consul gets ACLs, roots and its intermediate from our primary, and reports its state", async () => {
+  it("a primary serves ACLs, CA roots and an intermediate to a Consul 1.21 secondary's recorded RPCs", async () => {
     // The recorded request for an intermediate names this trust domain.
     const connect = { enabled: true, ca_config: { cluster_id: "b67ec65b-a51c-cecf-2519-814d758d2852" } };
     const { server, rpc } = await recordedServer({ node_name: "p", connect });
@@ -136,7 +136,7 @@ describe("a secondary datacenter", () => {
     replay.finish();
   });
 
-  it("of ours shows the primary's intentions, and passes writes on", async () => {
+  it("a secondary datacenter replicates intentions and forwards writes as recorded from Consul 1.21", async () => {
     const { server: primary } = await recordedServer({ node_name: "p" });
     await using _ = primary;
     const wan = primary.api.addresses("serf_wan")[0] as Address;
@@ -172,7 +172,7 @@ describe("a secondary datacenter", () => {
     replay.finish();
   });
 
-  it("of ours copies the lists of a real primary, and names a kind that it leaves out once", async () => {
+  it("config entry replication copies a Consul 1.21 primary's list, and logs an unsupported kind once", async () => {
     const call = rpcRecording("rpc/secondary-to-primary").find(({ method }) => method === "ConfigEntry.ListAll");
     const [count, ...others] = decodeAll(decodeAll(Buffer.from(call?.reply?.hex ?? "", "hex"))[1] as Uint8Array<ArrayBuffer>);
     const reply = Buffer.concat(

@@ -57,7 +57,7 @@ function withoutServers(exchanges: readonly Exchange[]): readonly Exchange[] {
 
 describe("a recorded snapshot", () => {
   for (const [name, refusal] of Object.entries(dropped)) {
-    it(`${name} is restored, and again after Proconsul has saved it`, async () => {
+    it(`Consul snapshot ${name} restores to the recorded responses, also after another save and restore`, async () => {
       const path = recordingPath(`snapshots/${name}.snap`);
       const acl = { enabled: true, default_policy: "deny", tokens: { initial_management: "root", agent: "root" } };
       await using server = await createAgent({

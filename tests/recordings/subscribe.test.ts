@@ -195,13 +195,13 @@ async function replay(test: Cleanup, name: string, scene: Scene = {}): Promise<v
 }
 
 describe("the recorded gRPC calls of Consul 1.21", () => {
-  it("follow every kind of change of a service", (test) => replay(test, "01-changes"));
+  it("gRPC Subscribe streams every kind of service change as recorded from Consul 1.21", (test) => replay(test, "01-changes"));
 
-  it("get several streams over one connection", (test) =>
+  it("gRPC Subscribe serves several streams on one connection as recorded from Consul 1.21", (test) =>
     // Consul lets a subscription for an unknown datacenter hang. Ours ends with an error.
     replay(test, "02-several-streams", { skips: ({ headers }) => headers["SubscribeRequest"].Datacenter === "nowhere" }));
 
-  it("begin anew after a lost connection and after a restore", (test) => {
+  it("gRPC Subscribe restarts after a lost connection and a snapshot restore as recorded from Consul 1.21", (test) => {
     let saved: Uint8Array | undefined;
     return replay(test, "03-resume", {
       async steps(name, server) {
@@ -211,11 +211,13 @@ describe("the recorded gRPC calls of Consul 1.21", () => {
     });
   });
 
-  it("follow proxies, native instances and terminating gateways", (test) => replay(test, "04-mesh-topic", { hasClient: true }));
+  it("gRPC Subscribe streams proxies, native instances and terminating gateways as recorded from Consul 1.21", (test) =>
+    replay(test, "04-mesh-topic", { hasClient: true }));
 
-  it("see only what their token may read, while its rights change", (test) => replay(test, "05-acl", { server: {} }));
+  it("gRPC Subscribe filters events by a token's changing permissions as recorded from Consul 1.21", (test) =>
+    replay(test, "05-acl", { server: {} }));
 
-  it("get empty answers about peering, and transfer the leadership", (test) =>
+  it("unary gRPC calls return empty peering results and transfer leadership as recorded from Consul 1.21", (test) =>
     replay(test, "06-unary-calls", {
       server: { ...withoutAcls, autopilot: { server_stabilization_time: "1ms" } },
       async steps(name, server) {
@@ -228,16 +230,17 @@ describe("the recorded gRPC calls of Consul 1.21", () => {
       },
     }));
 
-  it("get answers to their pings, and cancel an idle stream", (test) => replay(test, "07-idle"));
+  it("the gRPC server handles Consul 1.21's recorded pings and cancellation of an idle stream", (test) =>
+    replay(test, "07-idle"));
 
-  it("get all that a sidecar asks for", (test) =>
+  it("the gRPC server responds to the calls for a sidecar as recorded from Consul 1.21", (test) =>
     replay(test, "08-sidecar", {
       server: {},
       hasClient: true,
       steps: async (name) => httpRecording("http/sidecar").filter((step) => step.name === name),
     }));
 
-  it("reach this datacenter and another one", (test) =>
+  it("gRPC Subscribe serves the local and a remote datacenter as recorded from Consul 1.21", (test) =>
     replay(test, "09-between-datacenters", {
       server: { ...withoutAcls, node_name: "p" },
       async steps(name, server) {
@@ -253,7 +256,7 @@ describe("the recorded gRPC calls of Consul 1.21", () => {
       },
     }));
 
-  it("get more than their first window", (test) => {
+  it("gRPC Subscribe streams more than the initial HTTP/2 window as recorded from Consul 1.21", (test) => {
     const numbers = Array.from({ length: 24 }, (_, at) => at + 1);
     const instance = (Port: number): Exchange => {
       const Check = { CheckID: `k${Port}`, Name: "k", Status: "passing", Output: "x".repeat(3000), ServiceID: `big${Port}` };
@@ -272,7 +275,7 @@ describe("the recorded gRPC calls of Consul 1.21", () => {
     });
   });
 
-  it("arrive inside TLS, and with verify_incoming only with a certificate", async (test) => {
+  it("gRPC Subscribe works over TLS on the server port, and verify_incoming requires a client certificate", async (test) => {
     const [{ first_byte, server_name, first_byte_inside }] = recording<Decoded>("subscribe/11-tls")["connections"];
     assert.equal(first_byte_inside, 8);
     const folder = mkdtempSync(join(tmpdir(), "grpc-tls-"));

@@ -22,7 +22,7 @@ async function send(agent: AgentHandle, token: string, request: string, body?: o
 const make = async (agent: AgentHandle, kind: string, body: object) =>
   (await send(agent, managementSecret, `PUT /v1/acl/${kind}`, body)).json();
 
-describe("a client with two servers", () => {
+describe("ACL explain and suggest on a client with two servers", () => {
   let cluster: ClusterHandle;
   let client: AgentHandle;
   let token: { readonly AccessorID: string; readonly SecretID: string };
@@ -38,7 +38,7 @@ describe("a client with two servers", () => {
   });
   after(() => cluster?.stop());
 
-  it("explains a decision to the holder of the token, and to readers of ACLs", async () => {
+  it("`consul acl explain` shows the deciding rule to the token's holder and to a management token", async () => {
     const own = await type(token.SecretID, "explain key:write app/x");
     assert.deepEqual(own.stdout.split("\n"), [
       "Decision:    denied",
@@ -58,7 +58,7 @@ describe("a client with two servers", () => {
     assert.match((await type(token.SecretID, "explain kv:read")).stderr, /400.*"kv". The resource is one of agent/);
   });
 
-  it("tells unauthenticated callers nothing about a token, not even that it exists", async () => {
+  it("/v1/acl/explain and /v1/acl/suggest do not reveal to anonymous callers whether a token exists", async () => {
     for (const request of ["GET /v1/acl/explain?resource=acl&access=read&", "GET /v1/acl/suggest?"]) {
       const known = await send(client, "", `${request}accessor=${token.AccessorID}`);
       assert.deepEqual([known.status, known.text], [403, (await send(client, "", `${request}accessor=none`)).text]);
@@ -67,7 +67,7 @@ describe("a client with two servers", () => {
     }
   });
 
-  it("tells unauthenticated callers nothing about the names that other such callers asked for", async () => {
+  it("GET /v1/acl/suggest shows the anonymous token's denials to a management token, but not anonymously", async () => {
     await send(client, "", "GET /v1/kv/customers/ann");
     assert.equal((await send(client, "", "GET /v1/acl/suggest")).status, 403);
     assert.match((await send(client, managementSecret, `GET /v1/acl/suggest?accessor=${anonymous.accessor}`)).text, /customers/);
@@ -76,7 +76,7 @@ describe("a client with two servers", () => {
     assert.match(stdout, /Everybody has the permissions of the anonymous token/);
   });
 
-  it("suggests a policy that ends the denials of the client and of each server", async () => {
+  it("`consul acl suggest` prints a policy that resolves a token's denials on the client and every server", async () => {
     const { AccessorID, SecretID } = await make(client, "token", {});
     const work = async () => {
       const writes = cluster.servers.map((server) => send(server, SecretID, `PUT /v1/kv/${server.name}`));
@@ -97,7 +97,7 @@ describe("a client with two servers", () => {
     assert.match((await type(SecretID, "suggest")).stdout, /^# No denial.*\n$/);
   });
 
-  it("shows templated policies to readers of ACLs", async () => {
+  it("templated policies can be listed and previewed, and listing is denied without acl:read", async () => {
     const preview = (name: string) =>
       send(client, managementSecret, "POST /v1/acl/templated-policy/preview/builtin/node", { name });
     assert.equal((await preview("n1")).json().Rules, 'node "n1" { policy = "write" }\nservice_prefix "" { policy = "read" }');
@@ -107,8 +107,8 @@ describe("a client with two servers", () => {
   });
 });
 
-describe("a datacenter without a copy of the tokens", () => {
-  it("asks the primary, refuses its local tokens, and outlives it with the tokens that it knows", async () => {
+describe("a secondary datacenter without token replication", () => {
+  it("a secondary without token replication resolves only global tokens, and keeps cached ones in an outage", async () => {
     const acl = { ...aclConfig.acl, token_ttl: "0s", tokens: { ...aclConfig.acl.tokens, replication: managementSecret } };
     const primary = await createAgent({ config: aclConfig });
     const wan = primary.cluster.members("wan").map(({ address, port }) => `${address}:${port}`);

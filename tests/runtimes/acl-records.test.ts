@@ -22,8 +22,8 @@ async function withAgent(
   }
 }
 
-describe("the records of ACLs", () => {
-  it("are managed through every member, and an update never brings a deleted token back", async () => {
+describe("ACL records", () => {
+  it("ACL records are managed through every agent, and a concurrent update never revives a deleted token", async () => {
     const cluster = await createCluster({ servers: 2, clients: 1, config: aclConfig });
     try {
       const leader = aclApi((await cluster.leader()).fetch);
@@ -42,7 +42,7 @@ describe("the records of ACLs", () => {
     }
   });
 
-  it("stay in the primary datacenter if a secondary one does not replicate tokens", () =>
+  it("a secondary datacenter without token replication forwards ACL token requests to the primary", () =>
     withAgent(
       (atPrimary, primary) =>
         withAgent(
@@ -67,7 +67,7 @@ describe("the records of ACLs", () => {
       { listen: "random" },
     ));
 
-  it("are bootstrapped once, and again with the reset index in the data directory", async () => {
+  it("PUT /v1/acl/bootstrap succeeds once, and once more with the reset index in acl-bootstrap-reset", async () => {
     const dataDir = mkdtempSync(join(tmpdir(), "bootstrap-"));
     const file = join(dataDir, "acl-bootstrap-reset");
     await withAgent(
@@ -92,7 +92,7 @@ describe("the records of ACLs", () => {
     ).finally(() => rmSync(dataDir, { recursive: true }));
   });
 
-  it("show a token with its roles and all their policies", () =>
+  it("GET /v1/acl/token/:id?expanded returns the token's roles and policies", () =>
     withAgent(async (call) => {
       const policy = await call("PUT policy", { Name: "p", Rules: 'acl = "read"' });
       const templated = [
@@ -109,7 +109,7 @@ describe("the records of ACLs", () => {
       assert.deepEqual([shown["ExpandedPolicies"], shown["ExpandedRoles"], shown.SecretID], [[policy], [role], "<hidden>"]);
     }));
 
-  it("give a token a lifetime of years, as Consul does since 1.16", () =>
+  it("PUT /v1/acl/token accepts an ExpirationTTL of 100 years, and rejects an expiry in the year 9999", () =>
     withAgent(async (call) => {
       const token = await call("PUT token", { ExpirationTTL: "876000h" });
       assert.equal(Date.parse(String(token["ExpirationTime"])) - Date.parse(String(token["CreateTime"])), 876_000 * 3_600_000);
@@ -117,7 +117,7 @@ describe("the records of ACLs", () => {
       await assert.rejects(call("PUT token", { ExpirationTime: "9999-01-01T00:00:00Z" }), /cannot be more than/);
     }));
 
-  it("hide the secrets in a long list, and the placeholder is no secret (CVE-2019-8336)", () =>
+  it("GET /v1/acl/tokens redacts secrets for acl:read, and <hidden> is not a valid secret (CVE-2019-8336)", () =>
     withAgent(async (call, agent) => {
       const reader = await tokenWith(agent.fetch, 'acl = "read"');
       const clone = `PUT token/${(await call("PUT token", {})).AccessorID}/clone`;
@@ -130,7 +130,7 @@ describe("the records of ACLs", () => {
       await assert.rejects(call("GET token/self", undefined, "<hidden>"), /403 ACL not found/);
     }));
 
-  it("have another hash after each change (CVE-2020-12797), and the same index without one", () =>
+  it("an ACL token's Hash changes with each field (CVE-2020-12797), and a no-op update keeps its index", () =>
     withAgent(async (call) => {
       await call("PUT role", { Name: "r" });
       const path = `PUT token/${(await call("PUT token", {})).AccessorID}`;
@@ -153,7 +153,7 @@ describe("the records of ACLs", () => {
       assert.equal(hashes.size, bodies.length);
     }));
 
-  it("are refused if they are too large, would publish a secret, or would give a login nothing", () =>
+  it("the ACL API rejects oversized or invalid tokens, and a login that would grant no permissions", () =>
     withAgent(async (call) => {
       const id = crypto.randomUUID();
       const login = await trustedLogin(call, "m", { BindType: "role", BindName: "missing" });
@@ -170,7 +170,7 @@ describe("the records of ACLs", () => {
       for (const [line, body, refusal] of refusals) await assert.rejects(call(line, body), refusal);
     }));
 
-  it("use the agent's default token, but no unauthenticated caller can log it out", () =>
+  it("GET /v1/acl/token/self falls back to the agent's default token, but POST /v1/acl/logout does not", () =>
     withAgent(async (call, agent) => {
       await assert.rejects(call("GET token/self", undefined, ""), /403 ACL not found/);
       const token = await call("POST login", await trustedLogin(call, "m"));
@@ -179,7 +179,7 @@ describe("the records of ACLs", () => {
       assert.deepEqual(await call("GET token/self", undefined, ""), token);
     }));
 
-  it("include a policy that reads everything, which nobody can widen, delete or imitate", () =>
+  it("the builtin/global-read-only policy allows only reads, and cannot be widened, deleted or imitated", () =>
     withAgent(async (call, agent) => {
       const policy = await call("GET policy/name/builtin%252Fglobal-read-only");
       const isListed = async (path: string) => JSON.stringify(await call(`GET ${path}`)).includes(policy.ID);
@@ -194,7 +194,7 @@ describe("the records of ACLs", () => {
       assert.deepEqual(await call("PUT policy", { Name: "team/a" }), await call("GET policy/name/team/a"));
     }));
 
-  it("are listed by service, and wake those who wait for their own token or an expanded one", async () => {
+  it("ACL tokens are listed by ?servicename, and token/self and ?expanded reads support blocking queries", async () => {
     const cluster = await createCluster({ servers: 1, clients: 1, config: aclConfig });
     try {
       for (const { fetch, name } of [...cluster.servers, ...cluster.clients]) {

@@ -54,7 +54,7 @@ async function tokenFor(code: string, node: string, pair?: KeyPair): Promise<str
 }
 
 describe("the token of a join code", () => {
-  it("writes its own node, and nothing else", async () => {
+  it("the agent token from a join code may write only its own node", async () => {
     await using at = await cluster();
     const token = await tokenFor(await at.joinCode(), "web");
     const status = async (method: string, path: string, body?: object) => (await at.ask(method, path, body, token)).status;
@@ -65,7 +65,7 @@ describe("the token of a join code", () => {
     assert.deepEqual(new Set(await Promise.all([...others, ...reads, status("PUT", "operator/invites")])), new Set([403]));
   });
 
-  it("is refused for the name of a member, a node or another token, at no cost", async () => {
+  it("a join code issues no token for a node name that is taken or invalid, and consumes no use", async () => {
     await using at = await cluster();
     const code = await at.joinCode(2);
     await at.ask("PUT", "catalog/register", { Node: "External", Address: "10.0.0.9" });
@@ -76,7 +76,7 @@ describe("the token of a join code", () => {
     assert.deepEqual(await at.uses(), ["asleep"]);
   });
 
-  it("goes to one of those who race for a name, or for the last use", async () => {
+  it("concurrent redemptions of a join code for one node name, or for its last use, issue only one token", async () => {
     // Handshakes of TLS would take the racers apart.
     await using at = await cluster({ verify_incoming: false });
     const [many, one, pair] = [await at.joinCode(9), await at.joinCode(), await newPair()];
@@ -90,7 +90,7 @@ describe("the token of a join code", () => {
     assert.equal(tokens.filter(({ Description }) => Description.includes("join code")).length, 2);
   });
 
-  it("is repeated to its key pair, but not for another name, and not after its deletion", async () => {
+  it("a join code returns the same token to the same key pair, unless the name differs or it was deleted", async () => {
     await using at = await cluster();
     const [code, pair] = [await at.joinCode(2), await newPair()];
     const token = await tokenFor(code, "web", pair);
@@ -101,7 +101,7 @@ describe("the token of a join code", () => {
     assert.notEqual(await tokenFor(code, "web"), token);
   });
 
-  it("can be changed and cloned, even if Consul would refuse the name of its node", async () => {
+  it("the agent token from a join code can be updated and cloned despite a node name that Consul rejects", async () => {
     await using at = await cluster();
     const token = await at.json("GET", "acl/token/self", undefined, await tokenFor(await at.joinCode(), "Web.example.com"));
     const put = async (change: object) => (await at.ask("PUT", `acl/token/${token.AccessorID}`, { ...token, ...change })).status;
@@ -110,7 +110,7 @@ describe("the token of a join code", () => {
     assert.notEqual(await put({ NodeIdentities: [{ NodeName: "Other.example.com", Datacenter: "dc1" }] }), 200);
   });
 
-  it("needs a maker of the code who may write ACLs", async () => {
+  it("creating a join code requires acl:write when acl.issue_agent_tokens is on", async () => {
     await using at = await cluster();
     await at.ask("PUT", "acl/policy", { Name: "operator", Rules: 'operator = "write" keyring = "read"' });
     const { SecretID: token } = await at.json("PUT", "acl/token", { Policies: [{ Name: "operator" }] });
@@ -125,7 +125,7 @@ describe("the token of a join code", () => {
 });
 
 describe("a join code under TLS and ACLs", () => {
-  it("brings a server no certificate, but the cluster's ACLs once it has one", async () => {
+  it("a join code gives a server no certificate, but the cluster's ACL and TLS settings once it has one", async () => {
     await using at = await cluster();
     const config = { join_code: await at.joinCode(), server: true, node_name: "second" };
     const dataDir = join(at.folder, "second");
@@ -140,7 +140,7 @@ describe("a join code under TLS and ACLs", () => {
     assert.deepEqual([tls.rpc.verifyIncoming, tls.verifyServerHostname, autoEncrypt.allowTls], [true, true, true]);
   });
 
-  it("lets a client keep a token that replaces the issued one", async () => {
+  it("a client enrolled by join code keeps a replaced agent token after a restart", async () => {
     await using at = await cluster();
     const options = { joinCode: await at.joinCode(), dataDir: join(at.folder, "c"), config: { node_name: "c" } };
     {
@@ -151,7 +151,7 @@ describe("a join code under TLS and ACLs", () => {
     assert.equal(restarted.api.tokens.get("agent"), management);
   });
 
-  it("stays unused if the servers sign no certificates", async () => {
+  it("a join code for a TLS cluster fails and stays unused when auto_encrypt is off", async () => {
     await using at = await cluster({ auto_encrypt: {} });
     await assert.rejects(tokenFor(await at.joinCode(), "web"), /give this agent no certificate/);
     assert.deepEqual(await at.uses(), []);
@@ -159,7 +159,7 @@ describe("a join code under TLS and ACLs", () => {
 });
 
 describe("a server that issues agent tokens", () => {
-  it("replaces its own when that is deleted, and lends it to no request", async () => {
+  it("a server with issue_agent_tokens replaces its own deleted token, and keeps it from anonymous HTTP reads", async () => {
     await using at = await cluster();
     const own = async () => at.server.api.tokens.get("dns");
     const before = await insist(own, Boolean);

@@ -40,7 +40,7 @@ async function start(config: NonNullable<CreateClusterOptions["config"]>) {
 }
 
 describe("the cache of a client agent", () => {
-  it("follows changes, and answers alone when its server has died", async () => {
+  it("a client agent's cache follows changes, and serves ?cached and DNS after its server dies", async () => {
     await using rig = await start({ dns_config: { use_cache: true }, performance: { rpc_hold_timeout: "100ms" } });
     const { server, get, lookUp, register } = rig;
     const [first, second] = [await get(health), await get(health)];
@@ -66,7 +66,7 @@ describe("the cache of a client agent", () => {
       assert.equal((await get(`health/service/web?${query}`)).status, 500, query);
   });
 
-  it("shows each token only what it may read now", async () => {
+  it("a client agent's cache is per token, and follows policy changes and token deletion", async () => {
     await using rig = await start({ acl: { ...aclConfig.acl, token_ttl: "10ms" } });
     const { server, client, get } = rig;
     const call = aclApi((path, init) => server.fetch(path, init));
@@ -90,7 +90,7 @@ describe("the cache of a client agent", () => {
     await insist(fetched, (said) => String(said).includes("ACL not found"));
   });
 
-  it("is not asked if http_config.use_cache is off", async () => {
+  it("?cached bypasses the agent cache when http_config.use_cache is off", async () => {
     await using rig = await start({ http_config: { use_cache: false } });
     for (const path of [health, "catalog/datacenters?cached"]) {
       const { status, cache } = await rig.get(path);
@@ -100,7 +100,7 @@ describe("the cache of a client agent", () => {
 });
 
 describe("a materialized view at a client agent", () => {
-  it("gives the server's reply byte for byte, for short and long lists", async () => {
+  it("a client's materialized health view returns the server's response byte for byte, also for long lists", async () => {
     await using rig = await start({});
     const { server, client, reply } = rig;
     for (const count of [1, 200]) {
@@ -112,7 +112,7 @@ describe("a materialized view at a client agent", () => {
     assert.equal((await reply(client, "index=1&filter=nonsense")).status, (await reply(server, "filter=nonsense")).status);
   });
 
-  it("is started by a DNS question, unless the settings ask for fresher answers or forbid it", async () => {
+  it("a DNS query starts a materialized view unless allow_stale, max_stale or use_streaming_backend forbids it", async () => {
     for (const [config, backend] of [
       [{}, "streaming"],
       [{ dns_config: { allow_stale: false } }, "blocking-query"],
@@ -125,7 +125,7 @@ describe("a materialized view at a client agent", () => {
     }
   });
 
-  it("serves a read with another token only while that may read everything, too", async () => {
+  it("a materialized view is shared with another token only while that token may read everything", async () => {
     await using rig = await start({ acl: aclConfig.acl });
     const { server, client, reply } = rig;
     const call = aclApi((path, init) => server.fetch(path, init));
@@ -141,7 +141,7 @@ describe("a materialized view at a client agent", () => {
     }
   });
 
-  it("gives a token that is restricted or deleted the server's reply, whatever the default policy", async () => {
+  it("a materialized view stops serving a token that is restricted or deleted, under either default policy", async () => {
     for (const policy of ["deny", "allow"]) {
       await using rig = await start({ acl: { ...aclConfig.acl, default_policy: policy, down_policy: "allow" } });
       const { server, client, reply } = rig;
@@ -162,7 +162,7 @@ describe("a materialized view at a client agent", () => {
     }
   });
 
-  it("does not show by its index that a hidden instance has changed, and ends with its token", async () => {
+  it("a materialized view's index ignores ACL-hidden instances, and deleting its token ends reads with 403", async () => {
     await using rig = await start({ acl: aclConfig.acl });
     const { server, client, reply } = rig;
     const call = aclApi((path, init) => server.fetch(path, init));

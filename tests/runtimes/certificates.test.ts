@@ -10,7 +10,7 @@ const leaf = { ...validity, ...names, commonName: "leaf", usages: [] };
 const newAuthority = () => certificates.createAuthority({ ...validity, commonName: "root" });
 
 describe("certificates", () => {
-  it("a text on which a reader of PEM backtracks for years is refused, also inside a block", async () => {
+  it("the Certificates port rejects PEM input crafted for catastrophic regex backtracking", async () => {
     const endless = `-----BEGIN A-----\na: b\n${" a: b\n".repeat(64)}`;
     const { readRequest, describe, readKey } = certificates;
     for (const [type, read] of Object.entries({
@@ -23,7 +23,7 @@ describe("certificates", () => {
     }
   });
 
-  it("a request becomes a certificate for its key, which only the signer's key verifies", async () => {
+  it("Certificates.issue() turns a CSR into a certificate that only the signing CA verifies", async () => {
     const [authority, other, keys] = await Promise.all([newAuthority(), newAuthority(), certificates.createKeys()]);
     const request = await certificates.readRequest(await certificates.createRequest(keys, leaf));
     assert.deepEqual(request, { ...names, publicKey: keys.publicKey });
@@ -44,7 +44,7 @@ describe("certificates", () => {
     { type: "ec", bits: 521 },
     { type: "rsa", bits: 2048 },
   ])
-    it(`a key of the kind ${keyKind.type} ${keyKind.bits} is read back, and signs`, async () => {
+    it(`the Certificates port creates, reads back and signs with an ${keyKind.type} ${keyKind.bits} key`, async () => {
       const keys = await certificates.createKeys(keyKind);
       assert.deepEqual(await certificates.readKey(keys.privateKey), keys);
       const authority = await certificates.createAuthority({ ...validity, commonName: "root" }, keys);
@@ -52,7 +52,7 @@ describe("certificates", () => {
       await certificates.crossSign(authority, (await newAuthority()).cert, validity);
     });
 
-  it("nothing is signed with a foreign key, a leaf or swapped files, and no error quotes a key", async () => {
+  it("Certificates.issue() rejects a mismatched key, a non-CA signer, and a swapped certificate and key", async () => {
     const [authority, keys] = await Promise.all([newAuthority(), certificates.createKeys()]);
     const signers = [
       [{ ...authority, key: keys.privateKey }, /does not belong/],

@@ -8,7 +8,7 @@ import { openChanges, take } from "../support/server-sent-events.ts";
 const put = (agent: AgentHandle, path: string, body = "") => agent.fetch(`/v1/${path}`, { method: "PUT", body });
 
 describe("agent.changes()", () => {
-  it("begins at the moment of the call, and resumes after an ID", async () => {
+  it("agent.changes() starts at the moment of the call with `after: now`, and resumes after a change ID", async () => {
     await using agent = await createAgent({ listen: "none" });
     await put(agent, "operator/kv-history?prefix=a");
     await put(agent, "kv/a", "past");
@@ -24,7 +24,7 @@ describe("agent.changes()", () => {
     );
   });
 
-  it("ends by its signal, by `return`, and with the agent", async () => {
+  it("the agent.changes() iterator ends on its abort signal, on return(), and when the agent stops", async () => {
     await using agent = await createAgent({ listen: "none" });
     const controller = new AbortController();
     const all = [{ signal: controller.signal }, {}, {}].map((options) => agent.changes({ prefix: "none", ...options }));
@@ -36,7 +36,7 @@ describe("agent.changes()", () => {
     }
   });
 
-  it("has a stream that carries a large state whole, and then goes on", async () => {
+  it("GET /v1/changes?after=state streams a large state in full, followed by new changes", async () => {
     await using agent = await createAgent();
     for (const key of "abc") await put(agent, `kv/${key}`, key.repeat(300_000));
     const stream = await openChanges(`${agent.url}/v1/changes?kind=key&after=state`);
@@ -45,13 +45,13 @@ describe("agent.changes()", () => {
     assert.deepEqual(lengths, ["reset", 300_000, 300_000, 300_000, "ready", 3]);
   });
 
-  it("names a wrong option", async () => {
+  it("agent.changes() throws on an invalid `after` or `kinds` option, and names the value", async () => {
     await using agent = await createAgent({ listen: "none" });
     assert.throws(() => agent.changes({ after: "yesterday" }), /"yesterday": expected the ID of a change/);
     assert.throws(() => agent.changes({ kinds: ["keys" as "key"] }), /"keys": the kinds are/);
   });
 
-  it("tells the same at a client agent as at its server", async () => {
+  it("a client agent returns the same changes and KV history as its server", async () => {
     await using server = await createAgent({ config: { node_name: "s" } });
     await using client = await createAgent({ config: { node_name: "c", server: false, retry_join: [server.joinAddress] } });
     const changes = client.changes({ prefix: "k" });

@@ -14,7 +14,7 @@ const statusAt = (agent: AgentHandle, node: string) => async () =>
   agent.cluster.members("lan").find(({ name }) => name === node)?.status;
 
 describe("createCluster", () => {
-  it("gives one cluster whose HTTP, DNS and checks are real, and which outlives its leader", async () => {
+  it("createCluster() starts a cluster with working HTTP, DNS and checks that survives its leader's loss", async () => {
     await createCluster({ servers: 0 }).catch(() => {}); // imports the library
     const begun = performance.now();
     await using cluster = await createCluster({ servers: 3, clients: 2 });
@@ -40,7 +40,7 @@ describe("createCluster", () => {
     await becomes(statusAt(client, first.name), "failed");
   });
 
-  it("cuts a leader off with a client, and lets both catch up after heal", async () => {
+  it("createCluster()'s partition() isolates a leader with a client, and both catch up after heal()", async () => {
     await using cluster = await createCluster({ clients: 1 });
     const client = cluster.clients[0]!;
     const first = await cluster.leader();
@@ -60,7 +60,7 @@ describe("createCluster", () => {
     }
   });
 
-  it("restarts killed members from their data, even if all were killed", async () => {
+  it("createCluster() members restart with their data and node IDs after all were killed", async () => {
     await using cluster = await createCluster({ clients: 1 });
     const client = cluster.clients[0]!;
     const members = [...cluster.servers, client];
@@ -77,7 +77,7 @@ describe("createCluster", () => {
     );
   });
 
-  it("leaves no agent running when restarts overlap with each other and with a stop", async () => {
+  it("createCluster() leaves no agent running when restart() calls overlap each other and stop()", async () => {
     const cluster = await createCluster({ servers: 1 });
     const server = cluster.servers[0]!;
     const restarted = [server.restart(), server.restart()].map((done) => done.then(() => server.url));
@@ -86,12 +86,12 @@ describe("createCluster", () => {
     await assert.rejects(server.restart(), /server-1 cannot restart, because its cluster has stopped/);
   });
 
-  it("refuses a misspelt option, as createAgent does", async () => {
+  it("createCluster() and createAgent() reject a misspelled option and list the valid ones", async () => {
     await assert.rejects(createCluster({ server: 1 } as never), /createCluster has no option "server". It takes servers,/);
     await assert.rejects(createAgent({ datadir: "a" } as never), /createAgent has no option "datadir". It takes .*dataDir/);
   });
 
-  it("refuses wrong numbers, and stops all members if one cannot start", async () => {
+  it("createCluster() rejects zero servers, and stops all members if one fails to start", async () => {
     await assert.rejects(createCluster({ servers: 0 }), /at least 1 server/);
     const stopped: string[] = [];
     const picky: Plugin = {
@@ -107,7 +107,7 @@ describe("createCluster", () => {
 });
 
 describe("createAgent", () => {
-  it("takes a plugin in its short form, and waits until a client has found a server", async () => {
+  it("createAgent() accepts a discover-only plugin, and resolves once the client has found a server", async () => {
     await using server = await createAgent({ config: { node_name: "a" } });
     const answers = [[], []];
     await using client = await createAgent({
@@ -117,7 +117,7 @@ describe("createAgent", () => {
     assert.equal((await client.fetch("/v1/catalog/nodes")).status, 200);
   });
 
-  it("shows how it joins the WAN pool, without secrets", async () => {
+  it("GET /v1/agent/self shows the WAN join settings with provider secrets hidden", async () => {
     await using other = await createAgent({ config: { datacenter: "dc2" } });
     const entries = ["provider=other token=s3cret"];
     await using agent = await createAgent({
@@ -129,11 +129,11 @@ describe("createAgent", () => {
     for (const list of [shown.RetryJoinWAN, shown.StartJoinAddrsWAN]) assert.deepEqual(list, ["provider=other token=hidden"]);
   });
 
-  it("warns when two servers meet that have each begun a cluster", async () => {
+  it("a server logs a warning when it joins another server that bootstrapped a separate cluster", async () => {
     const log: string[] = [];
     await using first = await createAgent({ config: { node_name: "a" } });
     await using second = await createAgent({ config: { node_name: "b" }, log: (line) => log.push(line) });
-    const warnings = async () => log.filter((line) => /have each begun a cluster.*retry_join/.test(line)).length;
+    const warnings = async () => log.filter((line) => /have each bootstrapped a cluster.*retry_join/.test(line)).length;
     assert.equal(await warnings(), 0);
     await second.cluster.join([first.joinAddress!], "lan");
     await becomes(warnings, 1);

@@ -96,9 +96,9 @@ const writes: readonly RaftWrite[] = [
   { truncateFrom: 3, entries: [entry(3, 2, "y".repeat(600))] },
 ];
 
-describe("the log on a disk with faults", () => {
+describe("the WAL under injected disk faults", () => {
   for (const fault of faults)
-    it(`${fault}: has what it acknowledged, and goes on when the disk is well again`, () =>
+    it(`the WAL keeps acknowledged writes and recovers after disk fault "${fault}" at any call`, () =>
       atEveryCall(fault, async (disk, directory, where) => {
         const store = openLog(directory, disk);
         /**
@@ -254,7 +254,7 @@ async function unfinished(directory: string): Promise<readonly string[]> {
 
 describe("small files and snapshots on a disk with faults", () => {
   for (const fault of ["once", "full", "readonly"] as const)
-    it(`${fault}: are as they were acknowledged; and the directory is free for the next`, () =>
+    it(`storage keeps acknowledged files and snapshots, and reopens after disk fault "${fault}" at any call`, () =>
       atEveryCall(fault, async (disk, directory, where) => {
         const options = { dataDirectory: join(directory, "data"), clock, crypto, logger: silent };
         let storage: Awaited<ReturnType<typeof openStorage>> | undefined;
@@ -279,7 +279,7 @@ describe("small files and snapshots on a disk with faults", () => {
         if (fault === "full") assert.deepEqual(await unfinished(directory), [], where);
       }));
 
-  it("killed: are as they were acknowledged, and what was not finished is gone", () =>
+  it("storage keeps acknowledged files and snapshots, and removes temporary files, after a kill at any call", () =>
     atEveryCall("killed", async (disk, directory, where) => {
       const stores = (fileSystem: FileSystem) => ({
         files: new NodeFileStore(directory, ["snapshots"], fileSystem),
@@ -297,7 +297,7 @@ describe("small files and snapshots on a disk with faults", () => {
     }));
 });
 
-describe("small files that change together", () => {
+describe("concurrent NodeFileStore writes", () => {
   /** Notes each rename, and each sync of `folder`, which fails if `isBroken`. */
   async function watched(body: (files: FileStore, calls: string[]) => Promise<void>, isBroken = false): Promise<void> {
     const folder = await mkdtemp(join(tmpdir(), "proconsul-faults-"));
@@ -315,13 +315,13 @@ describe("small files that change together", () => {
     await body(files, calls).finally(() => rm(folder, { recursive: true }));
   }
 
-  it("share one sync of their folder, after the last rename", () =>
+  it("concurrent NodeFileStore.put() calls share one directory fsync after the last rename", () =>
     watched(async (files, calls) => {
       await Promise.all(["a", "b", "c"].map((name) => files.put(name, utf8(name)).then(() => calls.push("done"))));
       assert.equal(calls.join(" "), "rename rename rename sync done done done");
     }));
 
-  it("all fail if that sync fails", () =>
+  it("concurrent NodeFileStore writes all fail when their shared directory fsync fails", () =>
     watched(async (files) => {
       const changes = [files.put("a", utf8("a")), files.put("b", utf8("b")), files.delete("first")];
       await Promise.all(changes.map((change) => assert.rejects(change, { code: "storage-failed" })));

@@ -19,7 +19,7 @@ function askAndReset(port: number): void {
 }
 
 describe("an HTTP client that resets its connection at once", () => {
-  it("does not pass for a client of a Unix socket", async () => {
+  it("the HTTP server does not mistake a TCP client that resets before accept for a Unix socket client", async () => {
     const hosts = new Set<string>();
     const listener = await createHttpServer(createClock(), silent, new Admission(() => undefined, { log() {} })).serve({
       at: { host: "127.0.0.1", port: 0 },

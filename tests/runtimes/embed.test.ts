@@ -10,7 +10,7 @@ import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 
 describe("createAgent", () => {
-  it("starts an agent on free ports that answers HTTP, and is gone after stop", async () => {
+  it("createAgent() serves HTTP on a free port until stop()", async () => {
     const agent = await createAgent();
     const url = agent.url as string;
     assert.match(url, /^http:\/\/127\.0\.0\.1:\d+$/);
@@ -24,7 +24,7 @@ describe("createAgent", () => {
     await assert.rejects(fetch(`${url}/v1/catalog/nodes`));
   });
 
-  it("answers without any socket", async () => {
+  it("createAgent() with `listen: none` serves agent.fetch() without a socket", async () => {
     const agent = await createAgent({ listen: "none", config: { node_name: "inside", datacenter: "dc7" } });
     assert.equal(agent.url, undefined);
     await agent.fetch("/v1/kv/a", { method: "PUT", body: "1" });
@@ -33,7 +33,7 @@ describe("createAgent", () => {
     await agent.stop();
   });
 
-  it("a route may answer with a standard Response, whole or as a stream, also one that fetch gave it", async () => {
+  it("a plugin's HTTP route can return a standard Response: buffered, streamed or from fetch()", async () => {
     const chunks = () =>
       new ReadableStream<Uint8Array>({
         start(controller) {
@@ -67,14 +67,14 @@ describe("createAgent", () => {
     assert.deepEqual(await (await get("proxied")).json(), await (await fetch(`${agent.url}/v1/status/peers`)).json());
   });
 
-  it("ends a stream over a socket in good order when it stops", async () => {
+  it("agent.stop() cleanly ends a /v1/agent/monitor stream over a socket", async () => {
     const agent = await createAgent();
     const log = (await fetch(`${agent.url}/v1/agent/monitor?loglevel=error`)).text();
     await agent.stop();
     assert.equal(await log, "");
   });
 
-  it("nobody waits for an answer of an agent that stopped", async () => {
+  it("agent.stop() completes pending blocking queries and streams of agent.fetch()", async () => {
     const agent = await createAgent({ listen: "none" });
     const events = agent.fetch("/v1/event/list?index=1");
     const log = (await agent.fetch("/v1/agent/monitor?loglevel=error")).text();
@@ -83,7 +83,7 @@ describe("createAgent", () => {
     await log;
   });
 
-  it("registers services in code, and a blocking query of the store wakes", async () => {
+  it("agent.local.registerService() makes a service visible to blocking queries of the store", async () => {
     const agent = await createAgent({ listen: "none" });
     await agent.local.registerService({ name: "web", port: 80, checks: [{ ttl: 60_000, status: "passing" }] });
     const query = { kind: "checkedInstances", service: "web", passingOnly: true } as const;
@@ -103,7 +103,7 @@ describe("createAgent", () => {
     await agent.stop();
   });
 
-  it("refuses a check that could never run, from a program or a plugin, and registers nothing", async () => {
+  it("agent.local.registerService() and registerCheck() reject an invalid check and register nothing", async () => {
     const agent = await createAgent({ listen: "none" });
     const http = "http://127.0.0.1:1/";
     await assert.rejects(agent.local.registerService({ name: "web", check: { http } }), /Interval must be > 0/);
@@ -115,7 +115,7 @@ describe("createAgent", () => {
     await agent.stop();
   });
 
-  it("refuses options and values that would have no effect, or another one", async () => {
+  it("createAgent() and the AgentHandle methods reject invalid values and unknown options", async () => {
     await assert.rejects(createAgent({ listen: false as never }), /"none" or "configured" for listen/);
     await assert.rejects(createAgent({ config: { ports: { http: Number.NaN } } }), /"http" is NaN/);
     const agent = await createAgent({ listen: "none" });
@@ -131,7 +131,7 @@ describe("createAgent", () => {
     await agent.stop();
   });
 
-  it("several agents in one process share nothing", async () => {
+  it("two createAgent() agents in one process have separate KV stores and node IDs", async () => {
     const [one, two] = await Promise.all([createAgent({ listen: "none" }), createAgent({ listen: "none" })]);
     await one.fetch("/v1/kv/only", { method: "PUT", body: "here" });
     assert.equal((await two.fetch("/v1/kv/only")).status, 404);
@@ -139,7 +139,7 @@ describe("createAgent", () => {
     await Promise.all([one.stop(), two.stop()]);
   });
 
-  it("keeps its data where it is told to", async () => {
+  it("createAgent() with dataDir keeps keys, services and the node ID across a restart", async () => {
     const folder = mkdtempSync(join(tmpdir(), "proconsul-embed-"));
     const first = await createAgent({ listen: "none", dataDir: folder });
     await first.fetch("/v1/kv/kept", { method: "PUT", body: "yes" });
@@ -156,7 +156,7 @@ describe("createAgent", () => {
     rmSync(folder, { recursive: true });
   });
 
-  it("lets others have their turn while it saves a large state in memory", async () => {
+  it("an in-memory Raft snapshot of a large state yields to the event loop", async () => {
     let turns = 0;
     let saving = false;
     const saved: number[] = [];
@@ -186,7 +186,7 @@ describe("createAgent", () => {
     assert.ok(Math.max(...saved) >= 8, `turns: ${saved}`);
   });
 
-  it("runs a plugin of one's own, with its section of the configuration", async () => {
+  it("createAgent() starts and stops a custom plugin, and passes it its configuration section", async () => {
     const heard: string[] = [];
     const plugin: Plugin<{ greeting: string }> = {
       name: "greeter",
@@ -205,14 +205,14 @@ describe("createAgent", () => {
     assert.deepEqual(heard, ["hello, n1", "bye"]);
   });
 
-  it("refuses a configuration that is wrong, in Consul's words", async () => {
+  it("createAgent() rejects an invalid datacenter name with Consul's error message", async () => {
     await assert.rejects(
       createAgent({ config: { datacenter: "d c" } }),
       /datacenter cannot be "d c"\. Please use only \[a-z0-9-_\]/,
     );
   });
 
-  it("names the key that is wrong, and speaks only of what the program wrote", async () => {
+  it("createAgent() names the unknown or invalid configuration key in its error", async () => {
     const dataDir = mkdtempSync(join(tmpdir(), "proconsul-embed-"));
     await assert.rejects(createAgent({ config: { node_nam: "a" } }), /the config of createAgent: .*node_nam/s);
     await assert.rejects(createAgent({ dataDir, config: { bootstrap_expect: -1 } }), /^\S+ bootstrap_expect cannot be -1/);
@@ -221,7 +221,7 @@ describe("createAgent", () => {
 });
 
 describe("several agents in one process", () => {
-  it("form a cluster when they join the first one, and a client can use it at once", async () => {
+  it("createAgent() servers and clients with retry_join form a cluster that is usable immediately", async () => {
     await using first = await createAgent({ config: { node_name: "a" } });
     const retry_join = [first.joinAddress!];
     await using second = await createAgent({ config: { node_name: "b", retry_join } });
@@ -232,7 +232,7 @@ describe("several agents in one process", () => {
     assert.deepEqual(peers.map(({ node }) => node).sort(), ["a", "b"]);
   });
 
-  it("bootstrap a cluster together when they expect each other", async () => {
+  it("three createAgent() servers with bootstrap_expect bootstrap one cluster", async () => {
     const expecting = (node_name: string, retry_join: readonly string[]) =>
       createAgent({ config: { node_name, bootstrap_expect: 3, retry_join } });
     await using first = await expecting("a", []);
@@ -244,7 +244,7 @@ describe("several agents in one process", () => {
     assert.equal(await (await third.fetch("/v1/kv/a?raw")).text(), "1");
   });
 
-  it("show the ports that they got", async () => {
+  it("GET /v1/agent/self reports the ports that createAgent() was assigned", async () => {
     await using agent = await createAgent();
     const { DebugConfig: shown } = await (await agent.fetch("/v1/agent/self")).json();
     assert.equal(`127.0.0.1:${shown.SerfPortLAN}`, agent.joinAddress);

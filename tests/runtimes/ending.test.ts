@@ -74,14 +74,14 @@ async function hangingAgent(soonerBy: number) {
 }
 
 describe("the process of an agent whose disk hangs", () => {
-  it("ends by the signal after ten seconds, and says what was given up", async () => {
+  it("agent shutdown with a hanging disk times out after ten seconds, logs it, and exits by the signal", async () => {
     const agent = await hangingAgent(100);
     agent.send("SIGTERM");
     assert.equal(await agent.ended, "SIGTERM");
-    assert.match(agent.output(), /Exiting without a complete shutdown: .*Gave up the files .* has not answered for 10 s/);
+    assert.match(agent.output(), /Exiting without a complete shutdown: .*Abandoned pending file .* has not responded for 10 s/);
   });
 
-  it("ends at once when there is a second signal", async () => {
+  it("agent shutdown with a hanging disk exits immediately on a second signal", async () => {
     const agent = await hangingAgent(1);
     agent.send("SIGINT");
     await agent.stopping;

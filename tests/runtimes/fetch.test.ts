@@ -33,7 +33,7 @@ describe("proconsul/fetch", () => {
       await run(site, agent.url!);
     });
 
-  it("loses none of 10,000 requests while instances are killed and redeployed", async () => {
+  it("proconsul/fetch fails none of 10,000 requests while instances are killed and redeployed", async () => {
     using site = createSite(agent.url!);
     const running = await Promise.all(["a", "b", "c"].map((id) => site.start("fleet", id)));
     const seen = new Set<string>();
@@ -61,7 +61,7 @@ describe("proconsul/fetch", () => {
     assert.ok(seen.size > 6, [...seen].join());
   });
 
-  it("changes headers, and keeps a hashed key with one instance", async () => {
+  it("proconsul/fetch applies a router's header changes, and pins a header value to an instance by ring_hash", async () => {
     using site = createSite(agent.url!);
     for (const id of ["s1", "s2", "s3"]) await site.start("sticky", id);
     await site.configure("service-defaults", "sticky", { Protocol: "http" });
@@ -80,7 +80,7 @@ describe("proconsul/fetch", () => {
     ["maglev", "cookie"],
     ["ring_hash", "query_parameter"],
   ])
-    it(`keeps a ${Field} with one instance under ${Policy}`, async () => {
+    it(`proconsul/fetch sends requests with the same ${Field} to the same instance under ${Policy}`, async () => {
       using site = createSite(agent.url!);
       const name = `by-${Field!.slice(0, 5)}`;
       for (const id of ["1", "2"]) await site.start(name, name + id, {}, (_, response) => response.end(id));
@@ -95,7 +95,7 @@ describe("proconsul/fetch", () => {
       assert.deepEqual([...pairs].sort(), ["11", "22"]);
     });
 
-  it("picks at random under random, and avoids a busy instance under least_request", async () => {
+  it("proconsul/fetch picks instances randomly under `random`, and avoids a busy one under `least_request`", async () => {
     using site = createSite(agent.url!);
     let hold: ((release: () => void) => void) | undefined;
     for (const Policy of ["random", "least_request"]) {
@@ -119,7 +119,7 @@ describe("proconsul/fetch", () => {
     assert.deepEqual(counts, { [(await busy) === "a" ? "b" : "a"]: 20 });
   });
 
-  it("retries the statuses of a route's RetryOn, but never for a POST", async () => {
+  it("proconsul/fetch retries the statuses in a route's RetryOn for GET, but never for POST", async () => {
     using site = createSite(agent.url!);
     let arrivals = 0;
     await site.start("moody", "moody", {}, ({ url }, response) => {
@@ -142,7 +142,7 @@ describe("proconsul/fetch", () => {
         }
   });
 
-  it("fails over to another datacenter", async () => {
+  it("proconsul/fetch fails over to another datacenter when the local instance turns critical", async () => {
     using site = createSite(agent.url!);
     const [wan] = await site.consul.request<{ Addr: string; Port: number }[]>("/v1/agent/members", { query: { wan: 1 } });
     await using other = await createAgent({ config: { datacenter: "dc2", retry_join_wan: [`${wan!.Addr}:${wan!.Port}`] } });
@@ -155,7 +155,7 @@ describe("proconsul/fetch", () => {
     await site.reaches("http://global/", "far");
   });
 
-  it("works without Connect, ends idle watches, and keeps the last list while the agent is away", async () => {
+  it("proconsul/fetch without Connect stops idle watches, and uses the last instances while the agent is down", async () => {
     await using own = await createAgent({ config: { connect: { enabled: false } } });
     const requests = countRequests();
     using site = createSite(own.url!, { idleTimeout: 1, fetch: requests.fetch });
@@ -167,7 +167,7 @@ describe("proconsul/fetch", () => {
     assert.equal(await codeOf(site.said("http://never-seen/")), "unavailable");
   });
 
-  it("runs at most 150 watches", async () => {
+  it("proconsul/fetch keeps at most 150 blocking queries open", async () => {
     const requests = countRequests();
     using site = createSite(agent.url!, { idleTimeout: waitLimit, fetch: requests.fetch });
     for (let at = 0; at < 55; at++) assert.equal(await codeOf(site.said(`http://name${at}/`)), "unknown-service");
@@ -177,7 +177,7 @@ describe("proconsul/fetch", () => {
     );
   });
 
-  it("serves simultaneous first calls of more services than it has watches for", async () => {
+  it("proconsul/fetch serves concurrent first requests to more services than its watch limit covers", async () => {
     await using own = await createAgent({ config: { connect: { enabled: true }, limits: { http_max_conns_per_client: 1000 } } });
     using site = createSite(own.url!);
     const { port } = await site.start("many", "many");
@@ -186,7 +186,7 @@ describe("proconsul/fetch", () => {
     assert.deepEqual(new Set(await Promise.all(names.map((name) => site.said(`http://${name}/`)))), new Set(["many"]));
   });
 
-  it("keeps renewing certificates when a request from before a rest fails late", async () => {
+  it("createMeshSender() keeps watching certificates when a request from before rest() fails late", async () => {
     const requests = countRequests();
     let fail: ((error: Error) => void) | undefined;
     const sender = createMeshSender("late", {
@@ -205,7 +205,7 @@ describe("proconsul/fetch", () => {
   });
 
   for (const enabled of [true, false])
-    it(`tells denied access from an unknown service, and shows no instance the token, with Connect ${enabled}`, async () => {
+    it(`proconsul/fetch distinguishes denied from unknown services, and never leaks its token (Connect ${enabled})`, async () => {
       const acl = { enabled: true, default_policy: "deny", tokens: { initial_management: "root" } };
       await using own = await createAgent({ config: { acl, connect: { enabled } } });
       using root = createSite(own.url!, { token: "root" });
@@ -226,7 +226,7 @@ describe("proconsul/fetch", () => {
       await site.reaches("http://open/", "refused");
     });
 
-  it("registers the runtime's own server with a Hono app, but not the app alone", async () => {
+  it("register() of proconsul/fetch accepts a Bun or Deno server, but rejects a bare Hono app", async () => {
     using site = createSite(agent.url!);
     const app = new Hono().get("/", (context) => context.text("hono"));
     assert.equal(await codeOf(site.consul.register(app as never, { name: "hono" })), "invalid");

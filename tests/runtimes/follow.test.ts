@@ -46,8 +46,8 @@ const stateOf = (...rows: [Kind: string, After: object][]) =>
   JSON.stringify([...rows, ["ready", null]].map(([Kind, After]) => ({ Kind, Before: null, After })));
 const oneKey = stateOf(["key", { Key: "a", Flags: 0, Value: null }]);
 
-describe("a replica", () => {
-  it("has the selected keys, services and checks, follows their changes, and refuses writes", async () => {
+describe("a `follow` replica", () => {
+  it("a `follow` replica mirrors the selected keys, services and checks, and rejects writes", async () => {
     await using origin = await createAgent();
     const register = (Service: object, Status = "passing") =>
       put(origin, "/v1/catalog/register", {
@@ -87,7 +87,7 @@ describe("a replica", () => {
     await hasKeys(replica, "a/1");
   });
 
-  it("starts afresh after a restore, and after a change of its settings", async () => {
+  it("a `follow` replica reloads its state after the origin restores a snapshot or its selection changes", async () => {
     await using origin = await createAgent();
     const dataDir = join(temporaryFolder(), "data");
     for (const key of ["a/old", "b/old"]) await put(origin, `/v1/kv/${key}`, "");
@@ -107,7 +107,7 @@ describe("a replica", () => {
     assert.deepEqual(JSON.parse(await read(replica, "/v1/kv/?keys")), ["b/old"]);
   });
 
-  it("loses the rows of a revoked right, also while it is stopped, and all rows with its token", async () => {
+  it("a `follow` replica drops keys that its token may no longer read, and all data when the token is deleted", async () => {
     await using origin = await createAgent({ config: { acl } });
     const rules = (...prefixes: string[]) => ({
       Name: "p",
@@ -138,7 +138,7 @@ describe("a replica", () => {
     assert.equal((await unguarded.fetch("/v1/kv/c")).status, 404);
   });
 
-  it("follows no redirect, and answers 503 instead of an empty state", async (test) => {
+  it("a `follow` replica does not follow HTTP redirects, and returns 503 instead of an empty state", async (test) => {
     const paths: string[] = [];
     const server = createServer((request, response) => {
       paths.push(String(request.url).replace(/\?.*/, ""));
@@ -155,7 +155,7 @@ describe("a replica", () => {
     assert.deepEqual([...new Set(paths)], ["/v1/changes"]);
   });
 
-  it("has the checks of a service that was renamed to a selected name", async () => {
+  it("a `follow` replica receives the checks of a service that is renamed to a selected name", async () => {
     await using origin = await createAgent();
     const register = (Service: string, rest = {}) =>
       put(origin, "/v1/catalog/register", { Node: "n", Address: "10.0.0.1", Service: { ID: "s", Service }, ...rest });
@@ -170,7 +170,7 @@ describe("a replica", () => {
     await shows(replica, path, await read(origin, path));
   });
 
-  it("keeps the services of a node whose ID has passed to another node, or whose name has changed its case", async () => {
+  it("a `follow` replica keeps a node's services when its ID moves to another node or its name changes case", async () => {
     await using origin = await createAgent();
     const [first, second, third] = ["1", "2", "3"].map((digit) => `11111111-2222-3333-4444-55555555555${digit}`);
     const register = (node: object) => put(origin, "/v1/catalog/register", { Address: "10.0.0.1", ...node });
@@ -187,7 +187,7 @@ describe("a replica", () => {
     for (const path of ["/v1/catalog/nodes", "/v1/health/service/web"]) await shows(replica, path, await read(origin, path));
   });
 
-  it("shows a blocking read in its process no part of a load", async () => {
+  it("a `follow` replica never shows a partially loaded state to an in-process blocking query", async () => {
     await using origin = await createAgent();
     await Promise.all(Array.from({ length: 300 }, (_, at) => put(origin, `/v1/kv/${at}`, "")));
     const snapshot = await (await origin.fetch("/v1/snapshot")).arrayBuffer();
@@ -201,7 +201,7 @@ describe("a replica", () => {
     assert.equal((await next).rendered.length, 300);
   });
 
-  it("hides its rows after a change of rights, even if it cannot read the new state", async (test) => {
+  it("a `follow` replica hides its data after a permission change, even if the new state is unreadable", async (test) => {
     const { address, answer } = await fakeOrigin(test, oneKey);
     await using replica = await follower({ address, token: "secret", kv_prefixes: [""] });
     const query = { kind: "kvList", prefix: "" } as const;
@@ -212,12 +212,12 @@ describe("a replica", () => {
       () => read(replica, "/v1/kv/a"),
       (body) => body.includes("has no data"),
     );
-    assert.match(refusal, /no complete list of changes$/);
+    assert.match(refusal, /not a complete list of changes$/);
     // DNS answers in this way.
     assert.equal(replica.store.sharedNow("all", "stale"), undefined);
   });
 
-  it("adds the age of an origin that is a replica, and answers 503 beyond max_stale", async (test) => {
+  it("a `follow` replica includes its origin's staleness in X-Consul-LastContact, and enforces max_stale", async (test) => {
     const { address } = await fakeOrigin(test, oneKey, 3_600_000);
     await using replica = await follower({ address, kv_prefixes: [""] });
     const response = await replica.fetch("/v1/kv/a?max_stale=2h");
@@ -225,14 +225,14 @@ describe("a replica", () => {
     assert.match(await read(replica, "/v1/kv/a?max_stale=30m"), /above max_stale/);
   });
 
-  it("stores no service whose port is no number", async (test) => {
+  it("a `follow` replica rejects a service from its origin whose port is not a number", async (test) => {
     const service = { Node: "n", ID: "s", Service: "s", Tags: [], Port: "x", Weights: { Passing: 1, Warning: 1 }, Connect: {} };
     const { address } = await fakeOrigin(test, stateOf(["service", service]));
     await using replica = await follower({ address, services: ["*"] });
     assert.match(await read(replica, "/v1/catalog/services"), /has no data.*wrong type/);
   });
 
-  it("refuses wrong settings, and the data directory of an ordinary server", async () => {
+  it("a `follow` replica fails to start with invalid settings or an ordinary server's data directory", async () => {
     const good = { address: "https://127.0.0.1:1", services: ["*"] };
     await assert.rejects(follower({ ...good, address: "http://example.com" }), /must begin with https/);
     await assert.rejects(follower({ ...good, services: [] }), /nothing is selected/);

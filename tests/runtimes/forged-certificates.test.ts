@@ -13,9 +13,9 @@ const { clock, streams } = createNodeApiRuntime({ name: "node" }, { logSink: () 
 const authority = await testAuthority();
 const [server, thief] = [await authority.issue({ role: "server" }), await authority.issue({ role: "client" })];
 
-describe("a client of TLS", () => {
+describe("a TLS client", () => {
   for (const [whose, caPem] of Object.entries({ "its own": [authority.ca], "the machine's": [] }))
-    it(`believes no forgery in the name of ${whose} authority`, async () => {
+    it(`a TLS client that trusts ${whose} CA rejects forged and stolen server certificates`, async () => {
       const folder = mkdtempSync(join(tmpdir(), "proconsul-"));
       const file = join(folder, "ca.pem");
       writeFileSync(file, authority.ca);

@@ -10,7 +10,7 @@ import { serviceFields } from "../support/registration.ts";
 const nested = (levels: number): Json => (levels === 0 ? 1 : { a: nested(levels - 1) });
 
 describe("a free-form Config", () => {
-  it("is refused wherever it is too deep, and the deepest one can be read at a client agent", async () => {
+  it("free-form Config nested deeper than 16 levels is rejected, and 16 levels are readable on a client", async () => {
     await using cluster = await createCluster({ servers: 1, clients: 1, config: { connect: { enabled: true } } });
     const [server, client] = [await cluster.leader(), cluster.clients[0]!];
     const writes = (Config: Json): readonly (readonly [string, unknown])[] => {
@@ -45,7 +45,7 @@ describe("a free-form Config", () => {
       assert.equal((await client.fetch(`/v1/${path}`)).status, 200, path);
   });
 
-  it("holds no number from the wire that JSON cannot write", () => {
+  it("decodeJson() turns msgpack NaN and Infinity into null", () => {
     const numbers = [Number.NaN, Number.POSITIVE_INFINITY, 0.5].map((number) => new Float(number));
     assert.deepEqual(decodeJson(decode(encode(numbers))), [null, null, 0.5]);
   });

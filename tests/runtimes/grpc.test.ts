@@ -31,13 +31,13 @@ function register(agent: Agent, ID: string): Promise<unknown> {
 }
 
 describe("gRPC on the server port", () => {
-  it("answers a wrong call with a status that says why, and goes on", async (test) => {
+  it("the gRPC server returns a descriptive status for invalid calls, and keeps the connection usable", async (test) => {
     const { client } = await started(test);
     const message = (...bytes: number[]) => Buffer.concat([Uint8Array.of(0), word(bytes.length), Uint8Array.from(bytes)]);
     const web = request({ 1: 1, 2: "web" });
     const cases: readonly (readonly [Uint8Array, RegExp])[] = [
       [message(0x12, 100, 1), /^3 the message is not valid protobuf/],
-      [message(0x10, 1), /^3 .*a string or a message is a number/],
+      [message(0x10, 1), /^3 .*wrong wire type for a string or message field/],
       [message(...Array(4000).fill(0x7b)), /^3 .*recursion/],
       [web.subarray(0, 7), /^3 The stream ends inside a message/],
       [Buffer.concat([web, web]), /^3 A call needs exactly one message/],
@@ -59,7 +59,7 @@ describe("gRPC on the server port", () => {
     await client.subscribe("CONSUL", { token: "root" }).shows("s/consul");
   });
 
-  it("gives an error, and no empty snapshot, at a server that has never had a leader", async (test) => {
+  it("gRPC Subscribe returns an error, not an empty snapshot, on a server that never had a leader", async (test) => {
     const [port = 0] = await freePorts(1);
     const config = { bootstrap: false, bootstrap_expect: 3, ports: { server: port }, performance: { rpc_hold_timeout: "50ms" } };
     const server = await createAgent({ config });
@@ -69,13 +69,13 @@ describe("gRPC on the server port", () => {
     assert.deepEqual(subscription.events(), []);
   });
 
-  it("counts its connections against the client's limit", async (test) => {
+  it("gRPC connections count against rpc_max_conns_per_client", async (test) => {
     const { client, rpc } = await started(test, { limits: { rpc_max_conns_per_client: 1 } });
     await client.peer.ping();
     await assert.rejects(new GrpcClient(await connectTo(rpc)).peer.ping());
   });
 
-  it("checks the permission of each method about peering, also while it blocks", async (test) => {
+  it("gRPC PeeringService methods enforce ACLs, also when the token is deleted during a blocking call", async (test) => {
     const { server, client } = await started(test);
     const { ID } = await ask(server, "PUT", "/v1/acl/policy", { Name: "web", Rules: 'service "web" { policy = "write" }' });
     const { SecretID, AccessorID } = await ask(server, "PUT", "/v1/acl/token", { Policies: [{ ID }] });
@@ -94,7 +94,7 @@ describe("gRPC on the server port", () => {
     assert.equal(await client.status(blocking), "2 ACL not found");
   });
 
-  it("follows a service in another datacenter, also when that restores an older state", async (test) => {
+  it("gRPC Subscribe follows a service in another datacenter, also through a snapshot restore there", async (test) => {
     const { server, client } = await started(test, { acl: { enabled: false } });
     const [{ Addr, Port }] = await ask(server, "GET", "/v1/agent/members?wan=1");
     const other = await createAgent({ config: { datacenter: "dc2", retry_join_wan: [`${Addr}:${Port}`] } });
@@ -118,7 +118,7 @@ describe("gRPC on the server port", () => {
     await subscription.shows("n/a");
   });
 
-  it("carries a client agent's request for another leader", async (test) => {
+  it("a client agent forwards POST /v1/operator/raft/transfer-leader to its server over gRPC", async (test) => {
     const { server } = await started(test, { autopilot: { server_stabilization_time: "1ms" } });
     const second = await recordedClient(server, { node_name: "s2", server: true, bootstrap: false });
     const agent = await recordedClient(server);

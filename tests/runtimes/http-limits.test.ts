@@ -123,12 +123,12 @@ async function hangs(begin: string, limit: number): Promise<void> {
 }
 
 describe("time limits of the HTTP server", () => {
-  it("a head that does not come to its end", () => hangs("GET /a HTTP/1.1\r\nHo", headTimeout));
-  it("a body that does not come to its end", () =>
+  it("the HTTP server times out a request with incomplete headers", () => hangs("GET /a HTTP/1.1\r\nHo", headTimeout));
+  it("the HTTP/1.1 server times out a request with an incomplete body", () =>
     hangs("PUT /a HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n12345", requestTimeout));
-  it("a connection without a request", () => hangs("", idleTimeout));
+  it("the HTTP server closes a connection without a request after the idle timeout", () => hangs("", idleTimeout));
 
-  it("time for which the whole server was paused does not count", () =>
+  it("the HTTP server's header timeout does not count time in which the process was paused", () =>
     serving(async (dial, clock) => {
       const stream = await dial();
       stream.write(utf8("GET /a HTTP/1.1\r\nHo"));
@@ -142,7 +142,7 @@ describe("time limits of the HTTP server", () => {
       assert.match(text((await stream.read()) ?? utf8("")), /200 OK/);
     }));
 
-  it("an answer after which the connection ends has as long to be read as any other, and arrives whole", () =>
+  it("the HTTP server delivers a large `Connection: close` response that is read within the write timeout", () =>
     serving(async (dial, clock) => {
       const stream = await dial();
       stream.write(utf8("GET /large HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"));
@@ -155,7 +155,7 @@ describe("time limits of the HTTP server", () => {
       assert.equal(length, head + 20_000_000);
     }));
 
-  it("an answer after which the connection ends, and that is not read, is given up", () =>
+  it("the HTTP server aborts an unread `Connection: close` response after the write timeout", () =>
     serving(async (dial, clock) => {
       const stream = await dial();
       stream.write(utf8("GET /large HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"));
@@ -168,7 +168,7 @@ describe("time limits of the HTTP server", () => {
       assert.ok(length < 20_000_000, `${length} bytes`);
     }));
 
-  it("an answer that is not read", () =>
+  it("the HTTP server closes a keep-alive connection with an unread response after the write timeout", () =>
     serving(async (dial, clock) => {
       const stream = await dial();
       stream.write(utf8("GET /large HTTP/1.1\r\nHost: x\r\n\r\n"));
@@ -202,8 +202,10 @@ describe("time limits in HTTP/2", () => {
     }, true);
   const isReset = (peer: Http2Peer): boolean => peer.stream(1).reset !== undefined && !peer.isClosed;
 
-  it("a body that does not come to its end", () =>
+  it("the HTTP/2 server resets a stream with an incomplete body after the request timeout", () =>
     endsAfter(requestTimeout, [requestFrame(1, { ":method": "PUT" }, 0), frame(frameType.data, 0, 1, utf8("12345"))], isReset));
-  it("an answer that is not read", () => endsAfter(writeTimeout, [requestFrame(1, { ":path": "/large" })], isReset));
-  it("a connection with only pings", () => endsAfter(idleTimeout, [], (peer) => peer.isClosed));
+  it("the HTTP/2 server resets a stream with an unread response after the write timeout", () =>
+    endsAfter(writeTimeout, [requestFrame(1, { ":path": "/large" })], isReset));
+  it("the HTTP/2 server closes a connection that only sends pings after the idle timeout", () =>
+    endsAfter(idleTimeout, [], (peer) => peer.isClosed));
 });

@@ -44,7 +44,7 @@ function cancelled({ cancel }: DirectRequest): Promise<void> {
 const ids = (count: number): number[] => Array.from({ length: count }, (_, at) => 2 * at + 1);
 
 describe("a request in HTTP/2", () => {
-  it("reaches the same handler as one in HTTP/1.1", async (test) => {
+  it("an HTTP/2 request reaches the same handler, with the same fields, as an HTTP/1.1 request", async (test) => {
     const direct = (request: DirectRequest) =>
       plain(`${request.method} ${request.target} ${request.header("host")} ${request.header("x-a")} ${request.from.host}`);
     const { peer, secure } = await serving(test, { direct });
@@ -60,7 +60,7 @@ describe("a request in HTTP/2", () => {
     assert.ok(text(await readAll(old)).endsWith(text(body)));
   });
 
-  it("reaches a web-standard handler with its body and the client's certificate", async (test) => {
+  it("an HTTP/2 request reaches a fetch handler with its body and the client's certificate", async (test) => {
     const fetch: HttpServeOptions["fetch"] = async (request, _from, peer) =>
       new Response(`${request.url} ${await (request as Request).text()} ${peer?.isFrom(tlsOptions("server").caPem ?? [])}`);
     const client = await (await serving(test, { fetch })).peer();
@@ -70,7 +70,7 @@ describe("a request in HTTP/2", () => {
     assert.equal((await client.answer(3)).headers[":status"], "413");
   });
 
-  it("may have a body of many windows, with or without a stated length", async (test) => {
+  it("the HTTP/2 server accepts a body of many flow-control windows, with or without Content-Length", async (test) => {
     const { secure } = await serving(test, { direct: async (request) => plain(await request.body(4_000_000)) });
     const client = http2.connect(await secure());
     for (const length of [[], ["content-length", "3000000"]]) {
@@ -79,7 +79,7 @@ describe("a request in HTTP/2", () => {
     }
   });
 
-  it("is asked for its body only if the handler wants it, and the length fits", async (test) => {
+  it("the HTTP/2 server sends 100 Continue only if Content-Length is within the handler's limit", async (test) => {
     const direct = (request: DirectRequest) => request.body(10).then(plain, () => plain("", 413));
     const client = await (await serving(test, { direct })).peer();
     client.send(requestFrame(1, { ...put, expect: "100-continue", "content-length": "11" }, 0));
@@ -90,7 +90,7 @@ describe("a request in HTTP/2", () => {
     assert.equal(text((await client.answer(3)).body), "ok");
   });
 
-  it("never shows a handler half a body", async (test) => {
+  it("the HTTP/2 server fails the handler's body read when the body is reset or truncated", async (test) => {
     const bodies: Promise<string>[] = [];
     const direct = async (request: DirectRequest) => {
       bodies.push(request.body(100).then(text, ({ code }) => code));
@@ -104,7 +104,7 @@ describe("a request in HTTP/2", () => {
     assert.deepEqual(await Promise.all(bodies), ["connection-closed", "connection-closed"]);
   });
 
-  it("is refused if its headers are too long, or would be others in HTTP/1.1", async (test) => {
+  it("the HTTP/2 server rejects oversized headers, an invalid path or authority, and Transfer-Encoding", async (test) => {
     const { peer } = await serving(test, { direct: () => plain("reached") });
     const outcome = async (headers: Record<string, string>): Promise<string | undefined> => {
       const client = await peer();
@@ -116,7 +116,7 @@ describe("a request in HTTP/2", () => {
       assert.ok([undefined, "400"].includes(await outcome(headers)), JSON.stringify(headers));
   });
 
-  it("cannot add a header by a line break in another", async (test) => {
+  it("the HTTP/2 server allows no header injection by CRLF in a header value", async (test) => {
     const seen: unknown[] = [];
     const { peer } = await serving(test, { direct: (request) => plain(`${seen.push(request.header("x-b"))}`) });
     const client = await peer();
@@ -126,8 +126,8 @@ describe("a request in HTTP/2", () => {
   });
 });
 
-describe("the streams of a connection", () => {
-  it("wait together, and each is cancelled by itself", async (test) => {
+describe("the streams of an HTTP/2 connection", () => {
+  it("HTTP/2 streams of one connection block concurrently, and a reset cancels only its own request", async (test) => {
     const waiting: DirectRequest[] = [];
     const released = deferred<DirectResponse>();
     const direct = (request: DirectRequest) => (waiting.push(request) > 0 ? released.promise : undefined);
@@ -143,7 +143,7 @@ describe("the streams of a connection", () => {
     assert.equal(text((await client.answer(2 * streamsPerConnectionMax - 1)).body), "at last");
   });
 
-  it("carry an answer in pieces, whose source is cancelled with its stream", async (test) => {
+  it("the HTTP/2 server streams a response, and cancels its source when the client resets the stream", async (test) => {
     const isCancelled = deferred<void>();
     const source = new ReadableStream({ start: (queue) => queue.enqueue(utf8("first")), cancel: () => isCancelled.resolve() });
     const client = await (await serving(test, { direct: () => ({ ...plain(emptyBytes), stream: source }) })).peer();
@@ -153,7 +153,7 @@ describe("the streams of a connection", () => {
     await isCancelled.promise;
   });
 
-  it("get a 429 while their client leaves too many different answers unread", async (test) => {
+  it("the HTTP/2 server returns 429 while a client leaves too many distinct large responses unread", async (test) => {
     const memory = new Uint8Array(50_000_000);
     const direct = ({ target }: DirectRequest) => plain(target === "/shared" ? memory : memory.subarray(1));
     const client = await (await serving(test, { direct })).peer();
@@ -163,7 +163,7 @@ describe("the streams of a connection", () => {
     assert.deepEqual(statuses(), [...Array(7).fill("200"), "429"]);
   });
 
-  it("are answered before the listener has closed", async (test) => {
+  it("closing an HTTPS listener sends GOAWAY and lets pending HTTP/2 requests finish", async (test) => {
     const released = deferred<DirectResponse>();
     const { peer, listener } = await serving(test, { direct: () => released.promise });
     const client = await peer();
@@ -178,7 +178,7 @@ describe("the streams of a connection", () => {
 });
 
 describe("a client beyond its limit of connections", () => {
-  it("gets the 429 under TLS", async (test) => {
+  it("the HTTPS listener returns 429 over TLS to a client above its connection limit", async (test) => {
     const { peer, secure } = await serving(test, {}, 1);
     await (await peer()).ping();
     const second = await secure();
@@ -186,7 +186,7 @@ describe("a client beyond its limit of connections", () => {
     assert.match(text(await readAll(second)), /^HTTP\/1.1 429 .*too many concurrent connections/s);
   });
 
-  it("has only a few handshakes under way for that", async (test) => {
+  it("the HTTPS listener drops a client's connections above its limit once 64 handshakes are pending", async (test) => {
     const { connect } = await serving(test, { tls: () => ({ ...tlsOptions("server"), timeout: 10 * ample }) }, 1);
     for (let silent = 0; silent < 1 + 64; silent++) await connect();
     assert.equal(await (await connect()).read().catch(() => undefined), undefined);

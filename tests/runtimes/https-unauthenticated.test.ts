@@ -7,7 +7,7 @@ import { createHttpServer } from "../../adapters/node-api/http-server.ts";
 import { assert, it } from "../support/harness.ts";
 import { silent } from "../support/raft-driver.ts";
 
-it("the oldest silent connection to the HTTPS port is closed when they have an eighth of the descriptors", async () => {
+it("the HTTPS listener closes the oldest pre-handshake connection when they exceed 1/8 of file descriptors", async () => {
   const admission = new Admission(() => 64, { log() {} });
   const listener = await createHttpServer(createClock(), silent, admission).serve({
     at: { host: "127.0.0.1", port: 0 },

@@ -165,7 +165,7 @@ async function assertJoined(agent: AgentHandle): Promise<void> {
 for (const [kind, open] of Object.entries({ server: serverDesk, rendezvous: rendezvousDesk })) {
   describe(`a join code of a ${kind}`, () => {
     it(
-      "admits one of two that race for its last use, and no thief after a restart",
+      `a ${kind} join code admits one of two agents that race for its last use, and none after a restart`,
       inScene(async (scene) => {
         const desk = await open(scene);
         const { code } = await desk.create({ usesMax: 2 });
@@ -187,7 +187,7 @@ for (const [kind, open] of Object.entries({ server: serverDesk, rendezvous: rend
     );
 
     it(
-      "admits nobody when it has expired, is revoked or is mistyped",
+      `a ${kind} join code is rejected when expired, revoked or mistyped`,
       inScene(async (scene) => {
         const desk = await open(scene);
         const [revoked, expired] = [await desk.create(), await desk.create({ ttl: 1 })];
@@ -200,7 +200,7 @@ for (const [kind, open] of Object.entries({ server: serverDesk, rendezvous: rend
     );
 
     it(
-      "costs no use when the answer is lost, and shows no secret on the wire or in records",
+      `a ${kind} join code counts one use despite a lost response, and leaks no secret on the wire or to storage`,
       inScene(async (scene) => {
         const desk = await open(scene);
         const { id, code } = await desk.create();
@@ -228,7 +228,7 @@ for (const [kind, open] of Object.entries({ server: serverDesk, rendezvous: rend
 
 describe("the holder of a spent join code", () => {
   it(
-    "writes nothing to the log, and gets no later gossip key with the key pair of its use",
+    "retrying a used-up join code writes no Raft entry, and its old key pair gets no rotated gossip key",
     inScene(async (scene) => {
       const desk = await serverDesk(scene);
       const { id, code } = await desk.create();
@@ -252,7 +252,7 @@ describe("the holder of a spent join code", () => {
 
 describe("join codes among several servers", () => {
   it(
-    "bring a second server, and count a use once across both",
+    "a join code enrolls a second server, and a single-use code admits one agent across both servers",
     inScene(async (scene) => {
       const leader = await scene.agent({ config: first });
       const join_code = (await joinCodesAt(leader).create()).code;
@@ -274,7 +274,7 @@ describe("join codes among several servers", () => {
 });
 
 describe("a client agent", () => {
-  it("makes, lists and revokes codes through a server", async () => {
+  it("/v1/operator/invites on a client agent creates, lists and revokes join codes", async () => {
     await using server = await createAgent({ config: { node_name: "a" } });
     await using client = await createAgent({ config: { node_name: "b", server: false, retry_join: [server.joinAddress] } });
     const ask = (method: string, rest = "") => client.fetch(`/v1/operator/invites${rest}`, { method });
@@ -289,10 +289,10 @@ describe("a client agent", () => {
   });
 });
 
-describe("an agent without the plugin", () => {
+describe("an agent without the join-codes plugin", () => {
   const overrides = [override(tokens.plugin("join-codes"), () => undefined)];
 
-  it("does not start with a join code, and spends no use", async () => {
+  it("an agent without the join-codes plugin fails to start with a join code, and consumes no use", async () => {
     await using server = await createAgent({ config: first });
     const { code } = await joinCodesAt(server).create();
     for (const options of [{ joinCode: code }, { config: { join_code: code } }])
@@ -300,7 +300,7 @@ describe("an agent without the plugin", () => {
     assert.deepEqual((await joinCodesAt(server).list())[0]?.UsedBy, []);
   });
 
-  it("answers 501", async () => {
+  it("creating a join code returns 501 without the join-codes plugin", async () => {
     await using agent = await createAgent({ overrides });
     await assert.rejects(joinCodesAt(agent).create(), /501 .*"join-codes"/);
   });
@@ -308,7 +308,7 @@ describe("an agent without the plugin", () => {
 
 describe("the addresses that a server's code brings", () => {
   it(
-    "include the host names of its retry_join, but no provider",
+    "a join code passes on the hostnames in the server's retry_join, but not its auto-join providers",
     inScene(async (scene) => {
       const retry_join = ["servers.localhost:1", `provider=file path=${join(scene.folder, "none")}`];
       const server = await scene.agent({ config: { ...first, retry_join } });

@@ -24,7 +24,7 @@ function timersOf(ports: readonly number[]): string[] {
 
 // Only Linux shows the timers of a socket.
 if (process.platform === "linux")
-  describe("a quiet connection", () => {
+  describe("TCP keep-alive", () => {
     const clock = createClock();
     const admission = new Admission(() => undefined, { log() {} });
     const shortages = new Shortages(clock, silent);
@@ -32,7 +32,7 @@ if (process.platform === "linux")
     const at = { host: "127.0.0.1", port: 0 };
     const bothAlive = (timers: readonly string[]): boolean => timers.join() === [keepAliveTimer, keepAliveTimer].join();
 
-    it("between agents is kept alive from both ends", async () => {
+    it("TCP keep-alive is enabled on both ends of a connection between agents", async () => {
       const listener = await streams.listen(at, () => {});
       const near = await streams.connect(listener.local, { timeout: 60_000 });
       await insist(async () => timersOf([near.local.port, listener.local.port]), bothAlive);
@@ -40,7 +40,7 @@ if (process.platform === "linux")
       await listener.close();
     });
 
-    it("of an HTTP client is kept alive, too", async () => {
+    it("TCP keep-alive is enabled on connections that the HTTP server accepts", async () => {
       const limits = { headerBytesMax: 1024, connectionsPerClientMax: () => 10 };
       const listener = await createHttpServer(clock, silent, admission).serve({
         at,

@@ -49,7 +49,7 @@ async function refusesEachWritable(paths: readonly string[], load: () => Promise
 }
 
 describe("a plugin in the configuration", () => {
-  it("gets the same section from HCL and JSON, and is loaded once", async () => {
+  it("the plugin loader reads the same settings from HCL and JSON, and loads a plugin named twice once", async () => {
     await using folder = folderWith({ "a.mjs": `export default ${echo}` });
     const section = { one: ["x"], inner: { n: 1 }, many: [{ n: 1 }, { n: 2 }] };
     const hcl = 'plugins { "./a.mjs" { one = ["x"] inner { n = 1 } } } plugins { "a.mjs" { many { n = 1 } many { n = 2 } } }';
@@ -58,7 +58,7 @@ describe("a plugin in the configuration", () => {
     assert.deepEqual(await folder.load(JSON.stringify({ plugins: { "./a.mjs": more } })), [more]);
   });
 
-  it("may not have an async setup in a command without an agent either", async () => {
+  it("providersOf() rejects a plugin with an async setup()", async () => {
     await using folder = folderWith({
       "a.mjs": 'export default { name: "a", async setup() { throw 1 } }',
       "agent.hcl": 'plugins = ["./a.mjs"]',
@@ -67,7 +67,7 @@ describe("a plugin in the configuration", () => {
     await assert.rejects(providersOf(plugins, real, real.logger), /plugin "a": setup must not be async/);
   });
 
-  it("may be a package, CommonJS, or TypeScript in several files", async () => {
+  it("the plugin loader accepts an npm package, CommonJS, and TypeScript in several files", async () => {
     await using folder = folderWith({
       "node_modules/@me/echo/package.json": '{ "type": "module", "exports": { "import": "./main.js" } }',
       "node_modules/@me/echo/main.js": `export default ${echo}`,
@@ -79,13 +79,13 @@ describe("a plugin in the configuration", () => {
       assert.deepEqual(await folder.load(`plugins "${module}" { n = 1 }`), [{ n: 1 }], module);
   });
 
-  it("is named in the error if it is missing, hangs or has a wrong block", async () => {
+  it("the plugin loader reports a plugin that is missing, hangs on import or has invalid settings", async () => {
     await using folder = folderWith({
       "short.mjs": 'export default { name: "short", discover: () => [] }',
       "strict.mjs": 'export default { name: "strict", config: { schema: { parse() { throw new Error("no n") } } }, setup() {} }',
       "hangs.ts": "await new Promise(() => {}); export default {}",
     });
-    await assert.rejects(folder.load('plugins = ["./hangs.ts"]', hasty), /hangs.ts: not done after 15 s/);
+    await assert.rejects(folder.load('plugins = ["./hangs.ts"]', hasty), /hangs.ts: timed out after 15 s/);
     await assert.rejects(folder.load('plugins = ["./no.mjs"]'), /"\.\/no.mjs" in .*agent.hcl: there is no file/);
     await assert.rejects(folder.load('plugins = ["@me/none"]'), /no such package is installed/);
     await assert.rejects(folder.load('plugins { "./short.mjs" = 1 }'), /agent.hcl: 'plugins' takes a block/);
@@ -93,12 +93,12 @@ describe("a plugin in the configuration", () => {
     await assert.rejects(folder.load('plugins "./strict.mjs" {}'), /"strict": no n/);
   });
 
-  it("runs only once if it throws at import", async () => {
+  it("the plugin loader evaluates a module that throws on import only once", async () => {
     await using folder = folderWith({ "a.mjs": 'globalThis.runs = (globalThis.runs ?? 0) + 1; throw new Error("run " + runs);' });
     await assert.rejects(folder.load('plugins = ["./a.mjs"]'), /a.mjs: run 1$/);
   });
 
-  it("is refused if others may write to it, to a folder above it, or to that of its link", async () => {
+  it("the plugin loader rejects a plugin if others can write its file, a parent folder or its link's folder", async () => {
     await using folder = folderWith({ "up/in/a.mjs": `export default ${echo}`, "links/other": "" });
     symlinkSync(folder.at("up/in/a.mjs"), folder.at("links/a.mjs"));
     const load = () => folder.load('plugins = ["./links/a.mjs"]');
@@ -113,7 +113,7 @@ describe("a plugin in the configuration", () => {
     await assert.rejects(load(), /belongs to another user \(4321\)/);
   });
 
-  it("is refused if others may write to the file that names it, or to its folder", async () => {
+  it("the plugin loader rejects a plugin if others can write the config file that names it, or its folder", async () => {
     await using folder = folderWith({ "a.mjs": `export default ${echo}`, "conf/web.hcl": 'plugins = ["../a.mjs"]' });
     const load = async () => {
       const { plugins } = await loadConfig({ ...emptySources, devMode: true, files: [folder.at("conf")] }, real.host);
@@ -122,14 +122,14 @@ describe("a plugin in the configuration", () => {
     await refusesEachWritable(["conf/web.hcl", "conf"].map(folder.at), load);
   });
 
-  it("is refused if others may replace a link in the middle of a chain", async () => {
+  it("the plugin loader rejects a plugin if others can replace a symlink in the middle of its chain", async () => {
     await using folder = folderWith({ "a.mjs": `export default ${echo}`, "middle/other": "" });
     symlinkSync("../a.mjs", folder.at("middle/b.mjs"));
     symlinkSync(folder.at("middle/b.mjs"), folder.at("c.mjs"));
     await refusesEachWritable([folder.at("middle")], () => folder.load('plugins = ["./c.mjs"]'));
   });
 
-  it("is refused if others may redirect the name of its package", async () => {
+  it("the plugin loader rejects a package if others can write its package.json, its folder or node_modules", async () => {
     await using folder = folderWith({
       "a.mjs": `export default ${echo}`,
       "node_modules/echo/package.json": '{ "main": "../../a.mjs" }',
@@ -140,15 +140,15 @@ describe("a plugin in the configuration", () => {
       await refusesEachWritable(places, () => folder.load(`plugins = ["${module}"]`));
   });
 
-  it("is refused if it is a file of /proc, whose text any user can choose", async () => {
+  it("the plugin loader rejects a file in /proc", async () => {
     if (process.platform !== "linux") return;
     await using folder = folderWith({});
-    await assert.rejects(folder.load(`plugins = ["/proc/${process.pid}/cmdline"]`), /cmdline is empty or no ordinary file/);
+    await assert.rejects(folder.load(`plugins = ["/proc/${process.pid}/cmdline"]`), /cmdline is empty or not a regular file/);
   });
 });
 
 describe("a faulty plugin", () => {
-  it("is reported by name, and the agent runs and stops", async () => {
+  it("an agent logs plugins that fail in load, setup, start, hooks or stop by name, and keeps running", async () => {
     const plugin = (name: string, setup: string) =>
       `import { httpMiddleware, httpRoutes } from "proconsul/http"; import { leaderRoutines } from "proconsul/server"; export default { name: "${name}", setup({ extend, hooks }) { ${setup} } }`;
     const route = 'extend(httpRoutes, { path: "/v1/half", methods: ["GET"], handle: () => new Response("") });';
@@ -179,7 +179,7 @@ describe("a faulty plugin", () => {
     for (const [, line] of cases) assert.match(log.join("\n"), line);
   });
 
-  it("is not waited for if it hangs in start or stop, and cannot flood the log", async () => {
+  it("a plugin that hangs in start() or stop() times out, and repeated plugin errors are rate-limited", async () => {
     const log: string[] = [];
     const report = reporter(createRuntime({ logSink: (line) => log.push(line) }).logger);
     const never = () => new Promise<void>(() => {});

@@ -27,7 +27,7 @@ describe("connect and serve", () => {
   const reach = (name: string, as = "web") => connect(name, { as, consul: mesh.consul });
   const said = async (answer: Promise<Response>) => (await answer).text();
 
-  it("carry method, path, headers, cookies, status and large bodies", async () => {
+  it("mesh connect() and serve() carry method, path, headers, cookies, status and large bodies", async () => {
     const cookies = ["a=1; Expires=Wed, 21 Oct 2099 07:28:00 GMT", "b=2"];
     await using _server = await offer("echo", ({ method, url, headers, body }) => {
       if (method === "DELETE") return new Response(null, { status: 204 });
@@ -46,7 +46,7 @@ describe("connect and serve", () => {
     assert.equal(await said(echo.fetch("/")), "Internal Server Error");
   });
 
-  it("keep the type of a form and the bytes of a header, and answer 500 for a handler without an answer", async () => {
+  it("mesh serve() receives form data and non-ASCII headers intact, and returns 500 for Response.error()", async () => {
     await using _server = await offer("form", async (request) =>
       request.method === "GET"
         ? Response.error()
@@ -59,7 +59,7 @@ describe("connect and serve", () => {
     assert.equal((await form.fetch("/")).status, 500);
   });
 
-  it("stream an answer until the signal aborts", async () => {
+  it("mesh connect() streams a response until the request's signal aborts", async () => {
     const endless: Handler = ({ signal }) => {
       const start = (queue: ReadableStreamDefaultController) => {
         queue.enqueue(utf8("first"));
@@ -76,7 +76,7 @@ describe("connect and serve", () => {
     await assert.rejects(reader.read(), /^Error: enough/);
   });
 
-  it("stream from a source that never waits, and stop it when the caller leaves", async () => {
+  it("mesh serve() streams from an always-ready source, and cancels it when the caller cancels", async () => {
     let isStopped = false;
     const source = {
       pull: (queue: ReadableStreamDefaultController) => queue.enqueue(new Uint8Array(1000)),
@@ -90,7 +90,7 @@ describe("connect and serve", () => {
     await insist(async () => isStopped, Boolean);
   });
 
-  it("work under a root that another CA has signed, and end with it", async () => {
+  it("mesh connect() and serve() work under an externally signed root, and leaves expire no later than it", async () => {
     const validity = { notBefore: 0, notAfter: Date.now() + 3_600_000 };
     const company = await certificates.createAuthority({ commonName: "company", ...validity });
     const { publicKey, privateKey: private_key } = await certificates.createKeys();
@@ -103,7 +103,7 @@ describe("connect and serve", () => {
     assert.ok((await connectOf(agent).leafCertificates.read("web")).leaf.notAfter <= validity.notAfter);
   });
 
-  it("end a connection whose certificate is of another trust domain, so that a renewal counts", async () => {
+  it("mesh serve() returns 403 without keep-alive for a certificate of another trust domain", async () => {
     await using server = await offer("moved");
     const authority = await mesh.authority();
     const { publicKey, privateKey: keyPem } = await certificates.createKeys();
@@ -118,7 +118,7 @@ describe("connect and serve", () => {
     assert.deepEqual([head.status, head.keeps], [403, false]);
   });
 
-  it("keep the names of one process apart", async () => {
+  it("mesh connect() presents the right identity for each `as` name within one process", async () => {
     await using _server = await offer("mirror");
     for (const name of ["a", "b", "a", "c, d'e"]) {
       await using mirror = await reach("mirror", name);
@@ -126,7 +126,7 @@ describe("connect and serve", () => {
     }
   });
 
-  it("obey a denial on a kept connection, and refuse while the agent fails", async () => {
+  it("mesh serve() enforces a new deny intention on an open connection, and returns 503 while the agent fails", async () => {
     let isDown = false;
     const failing = async (url: string, init: RequestInit) => (isDown ? new Response("", { status: 500 }) : fetch(url, init));
     await using _server = await serve("bank", naming, { consul: { ...mesh.consul, fetch: failing }, address: "127.0.0.1" });
@@ -140,7 +140,7 @@ describe("connect and serve", () => {
     assert.equal(await said(bank.fetch("/")), "Intentions do not allow web to call bank");
   });
 
-  it("refuse a denied caller before its body is looked at", async () => {
+  it("mesh serve() rejects a denied caller with 403 before checking the body size", async () => {
     await using _server = await serve("small", naming, { consul: mesh.consul, address: "127.0.0.1", bodyBytesMax: 1 });
     await using small = await reach("small");
     const status = async (bytes: number) => (await small.fetch("/", { method: "POST", body: new Uint8Array(bytes) })).status;
@@ -149,7 +149,7 @@ describe("connect and serve", () => {
     assert.deepEqual([await status(2), await status(4 << 20)], [403, 403]);
   });
 
-  it("pass over a dead instance, and say when there is none", async () => {
+  it("mesh connect() skips a dead instance, and reports when no instance exists or is reachable", async () => {
     await using spare = await reach("spare");
     const [dead, misspelt] = await freePorts(2);
     await mesh.list("SPARE", misspelt!);
@@ -161,7 +161,7 @@ describe("connect and serve", () => {
     await assert.rejects(connect("spare", { as: "web", consul: `127.0.0.1:${dead}` }), /Does an agent run there/);
   });
 
-  it("stop calling an instance that stood in for a dead one once it is unhealthy", async () => {
+  it("mesh connect() stops using a fallback instance once it becomes unhealthy", async () => {
     await using server = await offer("shift");
     const [dead] = await freePorts(1);
     await mesh.list("shift", dead!);
@@ -177,14 +177,14 @@ describe("connect and serve", () => {
     await assert.rejects(shift.fetch("/"), { code: "unavailable", message: /connection refused/ });
   });
 
-  it("find instances by a prepared query", async () => {
+  it("mesh connect() finds instances through a prepared query", async () => {
     await using _server = await offer("store");
     await mesh.client.request("/v1/query", { method: "POST", body: { Name: "nearest", Service: { Service: "store" } } });
     await using store = await connect("nearest", { as: "web", query: true, consul: mesh.consul });
     assert.equal(await said(store.fetch("/")), "web");
   });
 
-  it("need a service identity with ACLs, and an intention where the default denies", async () => {
+  it("mesh serve() under default-deny ACLs needs a service identity, and its callers an allow intention", async () => {
     const acl = { enabled: true, default_policy: "deny", tokens: { master: "root", agent: "root" } };
     await using agent = await createAgent({ config: { acl, connect: { enabled: true } } });
     const holding = (token: string) => ({ ...mesh.consul, address: agent.url, token });
@@ -202,12 +202,12 @@ describe("connect and serve", () => {
     assert.equal(await said(db.fetch("/")), "web");
   });
 
-  it("send no byte to a server in disguise (CVE-2021-32574)", async () => {
+  it("mesh connect() sends no data to a server that impersonates the service (CVE-2021-32574)", async () => {
     await using vault = await reach("vault");
     assert.deepEqual(await believedServers(mesh, "vault", () => vault.fetch("/")), ["the true holder"]);
   });
 
-  it("serve no caller in disguise", async () => {
+  it("mesh serve() rejects callers that impersonate an allowed service", async () => {
     let served = 0;
     await using server = await offer("safe", () => new Response(`${++served}`));
     await mesh.intend("*", "safe", "deny");
@@ -216,7 +216,7 @@ describe("connect and serve", () => {
     assert.deepEqual(await believedCallers(mesh, server.port, () => served), ["the true holder", "another datacenter"]);
   });
 
-  it("go on across a rotation, and learn the new root", async () => {
+  it("mesh connect() and serve() keep working across a CA rotation, and trust the new root", async () => {
     let served = 0;
     await using old = await offer("old", () => new Response(`${++served}`));
     await using fromOld = await reach("young", "old");

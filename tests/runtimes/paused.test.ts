@@ -11,7 +11,7 @@ import { assert, describe, it } from "../support/harness.ts";
 const create = "Deno" in globalThis ? createDenoRuntime : createNodeRuntime;
 
 describe("a connection that is made while the process is paused", () => {
-  it("does not time out", async () => {
+  it("connectSocket() does not time out because the process was paused", async () => {
     const listener = await create().streams.listen({ host: "127.0.0.1", port: 0 }, () => {});
     let now = 0;
     const timers = new Set<() => void>();
@@ -33,8 +33,8 @@ describe("a connection that is made while the process is paused", () => {
   });
 });
 
-describe("a lasting listener in a process whose turns are long", () => {
-  it("is not replaced because it needs ten turns to accept its trial", async () => {
+describe("lastingListeners() with a slow event loop", () => {
+  it("lastingListeners() keeps a listener that takes ten event loop turns to accept its probe connection", async () => {
     const servers: Server[] = [];
     let planned = deferred<() => void>();
     let turns = 0;

@@ -47,13 +47,13 @@ describe("a prepared query at a client agent", () => {
   });
   after(() => cluster.stop());
 
-  it("sorts by distance before it limits, and shuffles otherwise", async () => {
+  it("a prepared query sorts by ?near before applying ?limit, and shuffles without ?near", async () => {
     assert.deepEqual([await nodes("plain/execute?near=a&cached"), await nodes("plain/execute?near=b&cached")], ["acdb", "bdca"]);
     assert.equal(await nodes("plain/execute?near=b&limit=2"), "bd");
     assert.ok(new Set(await Promise.all(Array.from({ length: 20 }, () => nodes("plain/execute?limit=1")))).size > 1);
   });
 
-  it("takes _agent for the agent that was asked", async () => {
+  it("a prepared query with Near=_agent sorts from the client agent that received the request", async () => {
     await create({ Name: "here", Service: { Service: "everywhere", Near: "_agent" } });
     const body = JSON.stringify({ Name: "everywhere" });
     for (const agent of [server, client])
@@ -66,7 +66,7 @@ describe("a prepared query at a client agent", () => {
     for (let round = 0; round < 10; round++) assert.equal(await nodes("here/execute"), both);
   });
 
-  it("runs with its own token or else the caller's, and never shows the secret", async () => {
+  it("a prepared query executes with its stored token or else the caller's, and explain redacts that token", async () => {
     const [Token, caller] = [await readerOf("a"), await readerOf("b")];
     await create({ Name: "lent", Token });
     assert.deepEqual([await nodes("plain/execute?cached", caller), await nodes("plain/execute?cached", "")], ["b", ""]);
@@ -77,7 +77,7 @@ describe("a prepared query at a client agent", () => {
     assert.equal((await ask("GET query/LENT/explain", reader)).Query.Token, "<hidden>");
   });
 
-  it("wakes a restricted reader of the list when it is deleted", async () => {
+  it("deleting a prepared query wakes a blocking GET /v1/query with a restricted token", async () => {
     const token = await tokenWith(server.fetch, 'query "brief" { policy = "read" }');
     const { ID } = await create({ Name: "brief" });
     const { meta } = await client.store.read({ kind: "preparedQueries" }, { consistency: "default", token });
@@ -87,7 +87,7 @@ describe("a prepared query at a client agent", () => {
     assert.deepEqual([await waiting, await ask(`GET query/${ID}`)], [[], "404 Query not found"]);
   });
 
-  it("answers for all other names if it is the template without a name", async () => {
+  it("a prepared query template with an empty name matches all other names, and only one may exist", async () => {
     const Failover = { NearestN: 0, Datacenters: null, Targets: [{ Peer: "", Datacenter: "dc2" }] };
     const { ID } = await create({ Template, Service: { Service: `\${name.full}`, Failover } });
     assert.equal(await nodes("web/execute?near=a"), "acdb");
@@ -96,7 +96,7 @@ describe("a prepared query at a client agent", () => {
     await ask(`DELETE query/${ID}`);
   });
 
-  it("is refused if it is too large, too costly or contradicts itself", async () => {
+  it("a prepared query is rejected for invalid failover targets, oversized fields or a costly regexp", async () => {
     const failing = (Failover: object) => create({ Name: "f", Service: { Service: "web", Failover } });
     assert.match(await failing({ NearestN: 1, Targets: [{ Datacenter: "dc2", Peer: "" }] }), /Targets cannot be populated/);
     assert.match(await failing({ Targets: [{ Peer: "p" }] }), /^400 .*peerings/);
@@ -107,7 +107,7 @@ describe("a prepared query at a client agent", () => {
     assert.match(await ask(`GET query/${"x".repeat(500)}/execute`), /takes too long/);
   });
 
-  it("may be one of 64 of a session, and ends with it", async () => {
+  it("a session owns at most 64 prepared queries, and destroying it deletes them", async () => {
     const { length } = await ask("GET query");
     const { ID: Session } = await ask("PUT session/create", managementSecret, { Node: "a", Checks: [], NodeChecks: [] });
     await Promise.all(Array.from({ length: 64 }, () => ask("POST query", "", { Session, Service: { Service: "web" } })));
@@ -117,7 +117,7 @@ describe("a prepared query at a client agent", () => {
     assert.equal((await ask("GET query")).length, length);
   });
 
-  it("answers with more instances than one turn can take", async () => {
+  it("a prepared query returns all instances, sorted, when there are more than shortRowsMax", async () => {
     const register = (at: number) =>
       registration(at === 7 ? "b" : "a", { service: serviceFields(`m${at}`, { service: "many" }) });
     await Promise.all(Array.from({ length: shortRowsMax + 1 }, (_, at) => server.store.write(register(at), managing)));

@@ -69,7 +69,7 @@ describe("a repair with ACLs", () => {
   });
   after(() => Promise.all(agents.map((agent) => agent.stop())));
 
-  it("reaches the catalog from any agent, and the owner neither hears nor keeps the token", async () => {
+  it("maintenance by /v1/agent/on/:node works from any agent, and the target never gets the caller's token", async () => {
     for (const at of entrances)
       for (const enable of [true, false]) {
         for (const path of ["maintenance", "service/maintenance/x"])
@@ -80,18 +80,18 @@ describe("a repair with ACLs", () => {
     assert.ok(heard.length > 0 && heard.every((request) => !text(request).includes(managementSecret)));
   });
 
-  it("is refused if it is replayed, or has a false proof or none, whether its ID exists or not", async () => {
+  it("the target of /v1/agent/on/:node rejects a replayed request, and a forged or missing server proof", async () => {
     assert.match(await ask(managementSecret, "GET on/shop-1/check/runs/service:x"), /^200/);
-    await assert.rejects(atOwner(heard.at(-1) as Bytes), /servers do not confirm/);
+    await assert.rejects(atOwner(heard.at(-1) as Bytes), /servers did not confirm/);
     for (const id of ["service:x", "missing"]) {
       const withProof = (secret: string) =>
         atOwner(encode(encodeForOwner({ kind: "check/runs", node: "shop-1", id }, { issuer: server.nodeId, secret })));
-      await assert.rejects(withProof("guessed"), /servers do not confirm/);
+      await assert.rejects(withProof("guessed"), /servers did not confirm/);
       await assert.rejects(withProof(""), /no server has authorised/);
     }
   });
 
-  it("needs the permission to the service's name, and no permission to the node", async () => {
+  it("PUT /v1/agent/on/:node/service/deregister needs service:write on the name, and no node permission", async () => {
     const deregister = async (rules: string) => ask(await tokenWith(server.fetch, rules), "PUT on/shop-1/service/deregister/y");
     await owner.local.registerService({ id: "y", name: "bank" });
     assert.match(await deregister('service "y" { policy = "write" } node "shop-1" { policy = "write" }'), /^403/);
@@ -102,7 +102,7 @@ describe("a repair with ACLs", () => {
     assert.ok(!owner.api.local.services.has("y"));
   });
 
-  it("gives the same answer for a hidden node or check as for a missing one", async () => {
+  it("/v1/agent/on/:node returns the same 403 for an ACL-hidden node or check as for a missing one", async () => {
     const narrow = ['node_prefix "" { policy = "read" }', 'service "other" { policy = "write" }'];
     const paths = ["shop-1/check/runs/service:x", "shop-1/check/runs/missing", "missing/check/runs/service:x"];
     for (const token of ["", ...(await Promise.all(narrow.map((rules) => tokenWith(server.fetch, rules))))]) {
@@ -113,12 +113,12 @@ describe("a repair with ACLs", () => {
     for (const path of paths.slice(1)) assert.match(await ask(managementSecret, `GET on/${path}`), /^404/);
   });
 
-  it("is denied at the owner's own API without the name of a hidden service", async () => {
+  it("an agent's 403 for a local check or service does not reveal the service's name", async () => {
     for (const line of ["GET check/runs/service:x", "GET on/shop-1/check/runs/service:x", "GET service/x"])
       assert.match(await ask("", line, owner), /^403 .*lacks permission 'service:read'\. The anonymous token/);
   });
 
-  it("begins no maintenance that the owner could not put into the catalog", async () => {
+  it("PUT /v1/agent/on/:node/maintenance returns 403 if the target's agent token could not sync it", async () => {
     assert.match(await ask(managementSecret, "PUT on/desk/maintenance?enable=true"), /^403 .*set-agent-token agent/);
     assert.match(await ask(managementSecret, "PUT on/desk/maintenance?enable=false"), /^200/);
   });

@@ -22,8 +22,8 @@ function takeAll(): number[] {
   }
 }
 
-describe("without a file descriptor to spare", () => {
-  it("connections, requests, sockets, commands and files wait until there is one", async () => {
+describe("file descriptor exhaustion", () => {
+  it("TCP, HTTP, UDP, process and file operations wait for a free file descriptor instead of failing", async () => {
     const { clock, datagrams, host, httpClient, httpServer, processes, streams } = create({ logSink: () => {} });
     const at = { host: "127.0.0.1", port: 0 };
     const server = await httpServer.serve({

@@ -38,8 +38,8 @@ async function restoredAndLater(snapshot: BodyInit, snapshot_copy: boolean) {
   return { restored, later };
 }
 
-describe("a copy of a snapshot", () => {
-  it("keeps the nodes and sessions that an ordinary server removes", async () => {
+describe("an agent with snapshot_copy", () => {
+  it("a snapshot_copy agent keeps restored nodes and sessions that an ordinary server removes", async () => {
     await using origin = await createAgent({ listen: "none", config: { node_name: "far" } });
     await put(origin, "/v1/session/create", '{"TTL":"100s"}');
     const snapshot = await (await origin.fetch("/v1/snapshot")).arrayBuffer();
@@ -47,13 +47,13 @@ describe("a copy of a snapshot", () => {
     assert.deepEqual((await restoredAndLater(snapshot, true)).later, { nodes: ["far"], sessions: ["far"] });
   });
 
-  it("keeps those of the original Consul, too", async () => {
+  it("a snapshot_copy agent keeps the nodes and sessions of a Consul snapshot", async () => {
     const { restored, later } = await restoredAndLater(ofConsul, true);
     assert.equal(later.nodes.length, 2);
     assert.deepEqual(later, restored);
   });
 
-  it("refuses writes, and cannot be joined", async () => {
+  it("a snapshot_copy agent rejects writes with 403, and can neither join nor be joined", async () => {
     await using copy = await createAgent({ config: { snapshot_copy: true } });
     for (const [path, body] of Object.entries({
       "kv/a": "1",

@@ -66,8 +66,8 @@ const killed = (directory: string) => rm(join(directory, "durable"), { force: tr
 
 const segments = async (directory: string) => (await readdir(directory)).filter((name) => name.endsWith(".wal")).sort();
 
-describe("a log on disk", () => {
-  it("spreads over segments and deletes those that compaction leaves behind", () =>
+describe("the WAL on disk", () => {
+  it("the WAL rolls over to new segments, and compaction deletes the obsolete ones", () =>
     inTemporary(async (directory) => {
       const { store } = await openLog(directory);
       await store.write({ hardState: { term: 4, votedFor: "x" }, entries: [] });
@@ -87,7 +87,7 @@ describe("a log on disk", () => {
       await again.store.close();
     }));
 
-  it("takes a batch larger than a segment", () =>
+  it("the WAL stores a batch that is larger than a segment", () =>
     inTemporary(async (directory) => {
       const { store } = await openLog(directory);
       await store.write({ entries: [entry(1, 1, "z".repeat(20_000))] });
@@ -101,7 +101,7 @@ describe("a log on disk", () => {
       await again.store.close();
     }));
 
-  it("is read back after a failed write, and refuses to go on if confirmed records are gone", () =>
+  it("the WAL accepts writes after a failed one, unless acknowledged records are missing from the file", () =>
     inTemporary(async (directory) => {
       const { store } = await openLog(directory);
       const huge: RaftWrite = { entries: [entry(1, 1, new Uint8Array(70 * 1024 * 1024))] };
@@ -113,7 +113,7 @@ describe("a log on disk", () => {
       await store.close();
     }));
 
-  it("cut off at any byte, holds all whole batches before the cut, and goes on from there", () =>
+  it("WAL recovery after a crash keeps a prefix of the entries wherever the file is truncated", () =>
     inTemporary(async (directory) => {
       const written = await smallLog(directory);
       const [name] = await segments(directory);
@@ -136,7 +136,7 @@ describe("a log on disk", () => {
       }
     }));
 
-  it("with any byte corrupted, also of the last batch, refuses and names the file; or nothing is lost", () =>
+  it("WAL recovery of a segment with flipped bits reports the corrupt file, or loses no entry", () =>
     inTemporary(async (directory) => {
       const written = await smallLog(directory);
       const [name] = await segments(directory);
@@ -160,7 +160,7 @@ describe("a log on disk", () => {
       }
     }));
 
-  it("a torn record leaves nothing behind that a later one could uncover", () =>
+  it("WAL recovery erases the remains of a torn record", () =>
     inTemporary(async (directory) => {
       const { store } = await openLog(directory);
       await store.write({ entries: [entry(1, 1)] });
@@ -181,7 +181,7 @@ describe("a log on disk", () => {
 
   // Only Linux tells how a file is open.
   if (process.platform === "linux")
-    it("is open so that a write is durable when it returns", () =>
+    it("the WAL opens its segments with O_DSYNC", () =>
       inTemporary(async (directory) => {
         const handles: FileHandle[] = [];
         const open: FileSystem["open"] = async (path, flags, mode) => {
@@ -203,7 +203,7 @@ describe("a log on disk", () => {
         }
       }));
 
-  it("shortened after it was closed, or idle for a second, is refused: that was durable", () =>
+  it("WAL recovery fails when records that were marked durable are missing", () =>
     inTemporary(async (directory) => {
       const fired: (() => void)[] = [];
       const store = new WalRaftStore({
@@ -228,11 +228,12 @@ describe("a log on disk", () => {
       await writeFile(path, bytes.fill(0, 512));
       await assert.rejects(openLog(directory), {
         code: "wal-corrupt",
-        message: /0000000000000001\.wal is corrupt at byte 512: it ends before record 1, and all up to 1 were durable\. Restore/,
+        message:
+          /0000000000000001\.wal is corrupt at byte 512: it ends before record 1, although records up to 1 were synced to disk\. Restore/,
       });
     }));
 
-  it("a missing segment is noticed", () =>
+  it("WAL recovery fails when a middle segment is missing", () =>
     inTemporary(async (directory) => {
       const { store } = await openLog(directory);
       for (let index = 1; index <= 40; index++) await store.write({ entries: [entry(index, 1, "y".repeat(300))] });
@@ -242,7 +243,7 @@ describe("a log on disk", () => {
       await assert.rejects(openLog(directory), { code: "wal-corrupt", message: /does not continue segment/ });
     }));
 
-  it("term and vote survive when a crash took the first record of a new segment, and compaction the old one", () =>
+  it("the WAL keeps the term when a crash loses a new segment's first record and the old one is compacted", () =>
     inTemporary(async (directory) => {
       const { store } = await openLog(directory, 1024);
       await store.write({ hardState: { term: 4, votedFor: "x" }, entries: [entry(1, 4, "y".repeat(300))] });
@@ -261,7 +262,7 @@ describe("a log on disk", () => {
       await last.store.close();
     }));
 
-  it("a segment that was not finished is removed", () =>
+  it("WAL recovery removes an unfinished temporary segment", () =>
     inTemporary(async (directory) => {
       const { store } = await openLog(directory);
       await store.write({ entries: [entry(1, 1)] });
@@ -275,7 +276,7 @@ describe("a log on disk", () => {
 });
 
 describe("a snapshot on disk", () => {
-  it("corrupt or cut anywhere, is passed over for the one before", () =>
+  it("SnapshotStore.latest() falls back to the previous snapshot when the newest is corrupt or truncated", () =>
     inTemporary(async (directory) => {
       const storage = await openAt(directory);
       const head = (index: number) => ({ index, term: 1, configuration: utf8("m"), configurationIndex: 1 });
@@ -302,7 +303,7 @@ describe("a snapshot on disk", () => {
       await again.close();
     }));
 
-  it("when none is whole, opening says so instead of starting over", () =>
+  it("SnapshotStore.latest() rejects with snapshot-corrupt when no snapshot is intact", () =>
     inTemporary(async (directory) => {
       const storage = await openAt(directory);
       const saved = await storage.snapshots.save(
@@ -318,7 +319,7 @@ describe("a snapshot on disk", () => {
 });
 
 describe("a data directory", () => {
-  it("is opened once at a time", () =>
+  it("openStorage() rejects a data directory that is already open", () =>
     inTemporary(async (directory) => {
       const storage = await openAt(directory);
       await assert.rejects(openAt(directory), { code: "storage-failed", message: /in use by process \d+/ });
@@ -326,7 +327,7 @@ describe("a data directory", () => {
       await (await openAt(directory)).close();
     }));
 
-  it("is taken over from a process that is gone", () =>
+  it("openStorage() takes over a stale or malformed lock file", () =>
     inTemporary(async (directory) => {
       for (const holder of ["999999999 boot:1", `${process.pid} boot:1`, "1 no-such-boot:1", "", "rubbish"]) {
         await writeFile(join(directory, "proconsul.lock"), holder);
@@ -334,7 +335,7 @@ describe("a data directory", () => {
       }
     }));
 
-  it("keeps its files apart from the log", () =>
+  it("the data directory's FileStore neither lists nor writes the files of the WAL", () =>
     inTemporary(async (directory) => {
       const storage = await openAt(directory);
       await storage.raft.load();
@@ -344,7 +345,7 @@ describe("a data directory", () => {
       await storage.close();
     }));
 
-  it("that cannot be made is an error in words", () =>
+  it("openStorage() rejects with a readable error when the data directory cannot be created", () =>
     inTemporary(async (directory) => {
       await writeFile(join(directory, "file"), "");
       await assert.rejects(openAt(join(directory, "file", "below")), {

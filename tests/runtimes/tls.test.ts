@@ -114,7 +114,7 @@ async function greetAsServer(agent: AgentHandle, stream: ByteStream): Promise<vo
 }
 
 describe("the server port", () => {
-  scene("lets only a server's certificate speak Raft (CVE-2021-37219)", async ({ start }) => {
+  scene("the server port accepts Raft connections only with a server certificate (CVE-2021-37219)", async ({ start }) => {
     const agent = await start(verifyAll);
     (agent.api as Agent).tls.trustAlso([mesh.ca]);
     const posing = await mesh.identify(agentId);
@@ -146,101 +146,124 @@ describe("the server port", () => {
     }
   });
 
-  scene("shows an unverified caller no ordinary method, and refuses TLS inside TLS", async ({ start, logged }) => {
-    const agent = await start(verifyAll);
-    const stranger = await enter(agent, showing(), firstByte.tlsInsecure);
-    await assert.rejects(callOnce(stranger, limits, "KVS.Get", { Key: "a" }), /can't find service KVS.Get/);
-    const outer = await enter(agent, showing(client));
-    outer.write(Uint8Array.of(firstByte.tls));
-    await assert.rejects(runtime.tls.wrap(outer, "client", showing(client)));
-    await logged(/attempting to establish inner TLS/);
-  });
+  scene(
+    "the server port hides ordinary RPC methods from unverified TLS callers, and rejects nested TLS",
+    async ({ start, logged }) => {
+      const agent = await start(verifyAll);
+      const stranger = await enter(agent, showing(), firstByte.tlsInsecure);
+      await assert.rejects(callOnce(stranger, limits, "KVS.Get", { Key: "a" }), /can't find service KVS.Get/);
+      const outer = await enter(agent, showing(client));
+      outer.write(Uint8Array.of(firstByte.tls));
+      await assert.rejects(runtime.tls.wrap(outer, "client", showing(client)));
+      await logged(/attempting to establish inner TLS/);
+    },
+  );
 
-  scene("ends the connections that stricter settings refuse, and keeps the others", async ({ start, logged }) => {
-    const agent = await start({});
-    const expired = await ours.issue({ role: "server", days: -1 });
-    const callers = [undefined, showing(), showing(client), showing(expired), showing(await ours.issue({ role: "server" }))];
-    const streams = await Promise.all(callers.map((tls) => enter(agent, tls)));
-    for (const stream of streams) await greetAsServer(agent, stream);
-    const [{ tls }, before] = [agent.api as Agent, agent.config.tls];
-    tls.use(await tls.load({ ...before, verifyServerHostname: true, rpc: { ...before.rpc, verifyIncoming: true } }));
-    for (const reason of [/Non-TLS connection/, /not from ca_file/, /not valid for server.dc1.consul/]) await logged(reason);
-    const answers = streams.map(async (stream) => {
-      stream.write(encodeFrame(frameType.ping, new Uint8Array(0)));
-      const answer = await stream.read().catch(() => undefined);
-      stream.abort(new Error("done"));
-      return answer !== undefined;
-    });
-    assert.deepEqual(await Promise.all(answers), [false, false, false, false, true]);
-  });
+  scene(
+    "the server port closes open connections that stricter TLS settings reject, and keeps the others",
+    async ({ start, logged }) => {
+      const agent = await start({});
+      const expired = await ours.issue({ role: "server", days: -1 });
+      const callers = [undefined, showing(), showing(client), showing(expired), showing(await ours.issue({ role: "server" }))];
+      const streams = await Promise.all(callers.map((tls) => enter(agent, tls)));
+      for (const stream of streams) await greetAsServer(agent, stream);
+      const [{ tls }, before] = [agent.api as Agent, agent.config.tls];
+      tls.use(await tls.load({ ...before, verifyServerHostname: true, rpc: { ...before.rpc, verifyIncoming: true } }));
+      for (const reason of [/Non-TLS connection/, /not from ca_file/, /not valid for server.dc1.consul/]) await logged(reason);
+      const answers = streams.map(async (stream) => {
+        stream.write(encodeFrame(frameType.ping, new Uint8Array(0)));
+        const answer = await stream.read().catch(() => undefined);
+        stream.abort(new Error("done"));
+        return answer !== undefined;
+      });
+      assert.deepEqual(await Promise.all(answers), [false, false, false, false, true]);
+    },
+  );
 
-  scene("redeems a join code under verify_incoming, and passes that client's snapshots", async ({ start, folder }) => {
-    const { code } = await joinCodesAt(await start(verifyAll)).create();
-    await assert.rejects(start({ cert_file: "", key_file: "" }, { joinCode: code }), /The cluster demands TLS/);
-    const enrolled = await start({ ...verifyAll, ...(await tlsFiles(folder, ours, { role: "client" })) }, { joinCode: code });
-    assert.equal(await (await enrolled.fetch("/v1/kv/a", { method: "PUT", body: "1" })).json(), true);
-    await enrolled.fetch("/v1/kv/b", { method: "PUT", body: randomBytes(500_000) });
-    const body = await (await enrolled.fetch("/v1/snapshot")).arrayBuffer();
-    const restored = await enrolled.fetch("/v1/snapshot", { method: "PUT", body });
-    assert.equal(restored.status, 200, await restored.text());
-  });
+  scene(
+    "a client redeems a join code under verify_incoming, and then saves and restores snapshots over TLS",
+    async ({ start, folder }) => {
+      const { code } = await joinCodesAt(await start(verifyAll)).create();
+      await assert.rejects(start({ cert_file: "", key_file: "" }, { joinCode: code }), /The cluster demands TLS/);
+      const enrolled = await start({ ...verifyAll, ...(await tlsFiles(folder, ours, { role: "client" })) }, { joinCode: code });
+      assert.equal(await (await enrolled.fetch("/v1/kv/a", { method: "PUT", body: "1" })).json(), true);
+      await enrolled.fetch("/v1/kv/b", { method: "PUT", body: randomBytes(500_000) });
+      const body = await (await enrolled.fetch("/v1/snapshot")).arrayBuffer();
+      const restored = await enrolled.fetch("/v1/snapshot", { method: "PUT", body });
+      assert.equal(restored.status, 200, await restored.text());
+    },
+  );
 });
 
 describe("an agent that calls a server", () => {
-  scene("believes only a server's certificate, and never plain text (CVE-2018-19653, CVE-2019-9764)", async (given) => {
-    const { start, folder, files } = given;
-    const reaches = async (server: AgentHandle, key: string): Promise<boolean> => {
-      const fragments = [JSON.stringify({ ca_file: files.ca_file, [key]: true, data_dir: folder, bind_addr: "127.0.0.1" })];
-      const tls = new AgentTls(runtime, await loadConfig({ ...emptySources, fragments }, runtime.host), runtime.logger);
-      await tls.start();
-      tls.trustAlso([mesh.ca]);
-      const streams = tls.secured(runtime.streams, { datacenter: "dc1" });
-      return succeeds(streams.connect(at(server, "server"), limits).then(ping)).finally(() => tls.stop());
-    };
-    const services = { ...ours, issue: () => ours.identify(serviceId) };
-    const table = [
-      ["no TLS", { cert_file: "", key_file: "" }, [false, false]],
-      ["auto_encrypt's authority", await tlsFiles(folder, mesh, { role: "server" }), [false, false]],
-      ["expired", await tlsFiles(folder, ours, { role: "server", days: -1 }), [false, false]],
-      ["a client", await tlsFiles(folder, ours, { role: "client" }), [true, false]],
-      ["a server of dc2", await tlsFiles(folder, ours, { role: "server", datacenter: "dc2" }), [true, false]],
-      ["a service of our authority", await tlsFiles(folder, services, { role: "server" }), [false, false]],
-      ["a server", files, [true, true]],
-    ] as const;
-    for (const [who, config, expected] of table) {
-      const server = await start(config);
-      assert.deepEqual(
-        [who, await reaches(server, "verify_outgoing"), await reaches(server, "verify_server_hostname")],
-        [who, ...expected],
-      );
-    }
-  });
+  scene(
+    "outgoing RPC verifies the server's certificate and never uses plaintext (CVE-2018-19653, CVE-2019-9764)",
+    async (given) => {
+      const { start, folder, files } = given;
+      const reaches = async (server: AgentHandle, key: string): Promise<boolean> => {
+        const fragments = [JSON.stringify({ ca_file: files.ca_file, [key]: true, data_dir: folder, bind_addr: "127.0.0.1" })];
+        const tls = new AgentTls(runtime, await loadConfig({ ...emptySources, fragments }, runtime.host), runtime.logger);
+        await tls.start();
+        tls.trustAlso([mesh.ca]);
+        const streams = tls.secured(runtime.streams, { datacenter: "dc1" });
+        return succeeds(streams.connect(at(server, "server"), limits).then(ping)).finally(() => tls.stop());
+      };
+      const services = { ...ours, issue: () => ours.identify(serviceId) };
+      const table = [
+        ["no TLS", { cert_file: "", key_file: "" }, [false, false]],
+        ["auto_encrypt's authority", await tlsFiles(folder, mesh, { role: "server" }), [false, false]],
+        ["expired", await tlsFiles(folder, ours, { role: "server", days: -1 }), [false, false]],
+        ["a client", await tlsFiles(folder, ours, { role: "client" }), [true, false]],
+        ["a server of dc2", await tlsFiles(folder, ours, { role: "server", datacenter: "dc2" }), [true, false]],
+        ["a service of our authority", await tlsFiles(folder, services, { role: "server" }), [false, false]],
+        ["a server", files, [true, true]],
+      ] as const;
+      for (const [who, config, expected] of table) {
+        const server = await start(config);
+        assert.deepEqual(
+          [who, await reaches(server, "verify_outgoing"), await reaches(server, "verify_server_hostname")],
+          [who, ...expected],
+        );
+      }
+    },
+  );
 
-  scene("expects the name of the other datacenter there", async ({ start, folder }) => {
-    const near = await start(verifyAll);
-    const files = await tlsFiles(folder, ours, { role: "server", datacenter: "dc2" });
-    const far = await start({ ...verifyAll, ...files, datacenter: "dc2", start_join_wan: [formatAddress(at(near, "serf_wan"))] });
-    assert.equal(await (await far.fetch("/v1/kv/a?dc=dc1", { method: "PUT", body: "far" })).json(), true);
-    assert.equal(await (await near.fetch("/v1/kv/a?raw")).text(), "far");
-  });
+  scene(
+    "RPC to another datacenter with verify_server_hostname accepts that datacenter's server certificate",
+    async ({ start, folder }) => {
+      const near = await start(verifyAll);
+      const files = await tlsFiles(folder, ours, { role: "server", datacenter: "dc2" });
+      const far = await start({
+        ...verifyAll,
+        ...files,
+        datacenter: "dc2",
+        start_join_wan: [formatAddress(at(near, "serf_wan"))],
+      });
+      assert.equal(await (await far.fetch("/v1/kv/a?dc=dc1", { method: "PUT", body: "far" })).json(), true);
+      assert.equal(await (await near.fetch("/v1/kv/a?raw")).text(), "far");
+    },
+  );
 });
 
 describe("HTTPS", () => {
   const ports = { https: 0 };
 
-  scene("carries large bodies for clients with a certificate, and turns others away", async ({ start }) => {
-    const agent = await start({ ports, tls: { https: { verify_incoming: true } } });
-    const value = "0123456789".repeat(50_000);
-    await https(agent, "/v1/kv/a", showing(client), utf8(value));
-    assert.ok(text((await https(agent, "/v1/kv/a?raw", showing(client))).body) === value);
-    await assert.rejects(https(agent, "/v1/kv/a"));
-    await assert.rejects(https(agent, "/v1/kv/a", showing(await foreign.issue({ role: "cli" }))));
-    const plain = await connect(agent, "https");
-    plain.write(utf8("GET /v1/kv/a HTTP/1.1\r\nHost: localhost\r\n\r\n"));
-    assert.match(text(await readAll(plain)), /^HTTP\/1.0 400 .*Client sent an HTTP request to an HTTPS server/s);
-  });
+  scene(
+    "HTTPS with verify_incoming carries large bodies for trusted clients, and rejects others and plain HTTP",
+    async ({ start }) => {
+      const agent = await start({ ports, tls: { https: { verify_incoming: true } } });
+      const value = "0123456789".repeat(50_000);
+      await https(agent, "/v1/kv/a", showing(client), utf8(value));
+      assert.ok(text((await https(agent, "/v1/kv/a?raw", showing(client))).body) === value);
+      await assert.rejects(https(agent, "/v1/kv/a"));
+      await assert.rejects(https(agent, "/v1/kv/a", showing(await foreign.issue({ role: "cli" }))));
+      const plain = await connect(agent, "https");
+      plain.write(utf8("GET /v1/kv/a HTTP/1.1\r\nHost: localhost\r\n\r\n"));
+      assert.match(text(await readAll(plain)), /^HTTP\/1.0 400 .*Client sent an HTTP request to an HTTPS server/s);
+    },
+  );
 
-  scene("takes the certificates of auto_encrypt, but not those of services", async ({ start }) => {
+  scene("HTTPS with verify_incoming accepts auto_encrypt agent certificates, but not service certificates", async ({ start }) => {
     const agent = await start({ ports, tls: { https: { verify_incoming: true } } });
     (agent.api as Agent).tls.trustAlso([mesh.ca]);
     const callers = [client, await mesh.identify(agentId), await mesh.identify(serviceId), await mesh.identify()];
@@ -248,7 +271,7 @@ describe("HTTPS", () => {
     assert.deepEqual(outcomes, [true, true, false, false]);
   });
 
-  scene("counts an unfinished handshake against its client's limit (CVE-2020-7219)", async ({ start }) => {
+  scene("an unfinished HTTPS handshake counts against http_max_conns_per_client (CVE-2020-7219)", async ({ start }) => {
     const agent = await start({ ports, limits: { http_max_conns_per_client: 1, https_handshake_timeout: "1h" } });
     const stalled = await connect(agent, "https");
     stalled.write(Uint8Array.of(22, 3));
@@ -258,7 +281,7 @@ describe("HTTPS", () => {
     for (let round = 0; round < 2; round++) await insist(status, (code) => code === 200);
   });
 
-  scene("ends a handshake that stalls", async ({ start }) => {
+  scene("HTTPS closes a connection whose handshake exceeds https_handshake_timeout", async ({ start }) => {
     const agent = await start({ ports, limits: { https_handshake_timeout: "50ms" } });
     for (const sent of [[], [22, 3]]) {
       const stream = await connect(agent, "https");
@@ -267,7 +290,7 @@ describe("HTTPS", () => {
     }
   });
 
-  scene("keeps its certificate while the files are broken, and shows the new one by itself", async (given) => {
+  scene("HTTPS keeps its certificate while the files mismatch, and loads the new pair without a reload", async (given) => {
     const { start, folder, files, logged } = given;
     const agent = await start({ ports });
     const next = await tlsFiles(folder, ours, { role: "server", days: 10, dnsNames: ["next.example"] });
@@ -281,7 +304,7 @@ describe("HTTPS", () => {
     assert.match(await (await agent.fetch("/v1/agent/metrics")).text(), /consul.agent.tls.cert.expiry/);
   });
 
-  scene("does not replace a valid certificate with one that has expired", async ({ start, folder, files }) => {
+  scene("a TLS reload does not replace a valid certificate with an expired one", async ({ start, folder, files }) => {
     const agent = await start({ ports });
     const expired = await tlsFiles(folder, ours, { role: "server", days: -1 });
     copyFileSync(expired.cert_file, files.cert_file);
@@ -292,7 +315,7 @@ describe("HTTPS", () => {
     await (await start({})).api.reload();
   });
 
-  scene("passes the checks of an agent that lends them its certificate", async ({ start }) => {
+  scene("HTTP and TCP checks pass against a mutual TLS endpoint only with enable_agent_tls_for_checks", async ({ start }) => {
     const target = formatAddress(at(await start({ ports, verify_incoming: true }), "https"));
     for (const lends of [true, false]) {
       const common = { interval: "1h", timeout: "1m" };
@@ -310,7 +333,7 @@ describe("HTTPS", () => {
 });
 
 describe("an agent's certificates", () => {
-  scene("serve DNS over TLS, to clients that have none", async ({ start }) => {
+  scene("DNS over TLS answers clients without a certificate, even under verify_incoming", async ({ start }) => {
     const agent = await start({ ...verifyAll, ports: { dns_tls: 0 } });
     const stream = await runtime.tls.wrap(await connect(agent, "dns_tls"), "client", { ...showing(), protocols: ["dot"] });
     await writeFrame(stream, utf8("id\0\0\0\x01\0\0\0\0\0\0\x06consul\x07service\x06consul\0\0\x01\0\x01"));
@@ -319,78 +342,84 @@ describe("an agent's certificates", () => {
     assert.match([...(answer ?? [])].join(), /,0,4,127,0,0,1\b/);
   });
 
-  scene("are found at any depth of ca_path", async ({ start, folder }) => {
+  scene("ca_path loads CA certificates from nested directories", async ({ start, folder }) => {
     mkdirSync(join(folder, "cas/deep"), { recursive: true });
     writeFileSync(join(folder, "cas/deep/two.pem"), foreign.ca + ours.ca);
     const agent = await start({ ...verifyAll, ca_file: "", ca_path: join(folder, "cas") });
     assert.ok(await succeeds(enter(agent, showing(client)).then(ping)));
   });
 
-  scene("are refused with the reason if only Go would accept them", async ({ start, folder }) => {
-    const { publicKey, privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
-    const key_file = join(folder, "homemade-key");
-    writeFileSync(key_file, privateKey.export({ type: "pkcs8", format: "pem" }));
-    const signingAlgorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
-    const keys = await crypto.subtle.generateKey(signingAlgorithm, false, ["sign", "verify"]);
-    const signingKey = keys.privateKey;
-    async function startWith(subject: string, extensions: x509Types.Extension[], config: object = { verify_incoming: true }) {
-      const signed = { subject, issuer: "O=Example", extensions, signingAlgorithm, signingKey };
-      const spki = new Uint8Array(publicKey.export({ type: "spki", format: "der" }));
-      const certificate = await x509.X509CertificateGenerator.create({ ...signed, publicKey: spki });
-      writeFileSync(join(folder, "homemade"), certificate.toString("pem"));
-      return start({ cert_file: join(folder, "homemade"), key_file, ...config });
-    }
-    const forServers = new x509.Extension("2.16.840.1.113730.1.1", false, Uint8Array.of(3, 2, 6, 0x40));
-    const table = [
-      ["O=Example", [], /has the subject of its CA/],
-      ["CN=a", [new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyEncipherment)], /keyUsage lacks digitalSignature/],
-      ["CN=a", [new x509.ExtendedKeyUsageExtension(["2.5.29.37.0"])], /Add serverAuth/],
-      ["CN=a", [forServers], /nsCertType lacks "client"/],
-    ] as const;
-    for (const [subject, extensions, message] of table) await assert.rejects(startWith(subject, [...extensions]), { message });
-    await startWith("CN=a", [forServers], {});
-    const forClients = new x509.Extension("2.16.840.1.113730.1.1", false, Uint8Array.of(3, 2, 7, 0x80));
-    const ofClient = { server: false, verify_outgoing: true };
-    await startWith("CN=a", [forClients], ofClient);
-    await assert.rejects(startWith("CN=a", [forClients], { ...ofClient, ports: { https: 0 } }), /nsCertType lacks "server"/);
+  scene(
+    "an agent fails to start, with the reason, on certificates that only Go's TLS would accept",
+    async ({ start, folder }) => {
+      const { publicKey, privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+      const key_file = join(folder, "homemade-key");
+      writeFileSync(key_file, privateKey.export({ type: "pkcs8", format: "pem" }));
+      const signingAlgorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
+      const keys = await crypto.subtle.generateKey(signingAlgorithm, false, ["sign", "verify"]);
+      const signingKey = keys.privateKey;
+      async function startWith(subject: string, extensions: x509Types.Extension[], config: object = { verify_incoming: true }) {
+        const signed = { subject, issuer: "O=Example", extensions, signingAlgorithm, signingKey };
+        const spki = new Uint8Array(publicKey.export({ type: "spki", format: "der" }));
+        const certificate = await x509.X509CertificateGenerator.create({ ...signed, publicKey: spki });
+        writeFileSync(join(folder, "homemade"), certificate.toString("pem"));
+        return start({ cert_file: join(folder, "homemade"), key_file, ...config });
+      }
+      const forServers = new x509.Extension("2.16.840.1.113730.1.1", false, Uint8Array.of(3, 2, 6, 0x40));
+      const table = [
+        ["O=Example", [], /has the subject of its CA/],
+        ["CN=a", [new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyEncipherment)], /keyUsage lacks digitalSignature/],
+        ["CN=a", [new x509.ExtendedKeyUsageExtension(["2.5.29.37.0"])], /Add serverAuth/],
+        ["CN=a", [forServers], /nsCertType lacks "client"/],
+      ] as const;
+      for (const [subject, extensions, message] of table) await assert.rejects(startWith(subject, [...extensions]), { message });
+      await startWith("CN=a", [forServers], {});
+      const forClients = new x509.Extension("2.16.840.1.113730.1.1", false, Uint8Array.of(3, 2, 7, 0x80));
+      const ofClient = { server: false, verify_outgoing: true };
+      await startWith("CN=a", [forClients], ofClient);
+      await assert.rejects(startWith("CN=a", [forClients], { ...ofClient, ports: { https: 0 } }), /nsCertType lacks "server"/);
 
-    async function startBelow(ofAuthority: x509Types.Extension[], extensions: x509Types.Extension[]) {
-      const all = [new x509.BasicConstraintsExtension(true), ...ofAuthority];
-      const fields = { name: "O=Example", keys, signingAlgorithm, extensions: all };
-      const authority = await x509.X509CertificateGenerator.createSelfSigned(fields);
-      writeFileSync(join(folder, "ca"), authority.toString("pem"));
-      return startWith("CN=a", extensions, { ca_file: join(folder, "ca") });
-    }
-    const forAll = new x509.ExtendedKeyUsageExtension(["2.5.29.37.0"]);
-    await assert.rejects(startBelow([forAll], []), /its CA O=Example is at fault: anyExtendedKeyUsage/);
-    const [newId, oldId] = [new x509.SubjectKeyIdentifierExtension("02"), new x509.AuthorityKeyIdentifierExtension("01")];
-    await assert.rejects(startBelow([newId], [oldId]), /names another certificate of its CA/);
-  });
+      async function startBelow(ofAuthority: x509Types.Extension[], extensions: x509Types.Extension[]) {
+        const all = [new x509.BasicConstraintsExtension(true), ...ofAuthority];
+        const fields = { name: "O=Example", keys, signingAlgorithm, extensions: all };
+        const authority = await x509.X509CertificateGenerator.createSelfSigned(fields);
+        writeFileSync(join(folder, "ca"), authority.toString("pem"));
+        return startWith("CN=a", extensions, { ca_file: join(folder, "ca") });
+      }
+      const forAll = new x509.ExtendedKeyUsageExtension(["2.5.29.37.0"]);
+      await assert.rejects(startBelow([forAll], []), /its CA O=Example is invalid: anyExtendedKeyUsage/);
+      const [newId, oldId] = [new x509.SubjectKeyIdentifierExtension("02"), new x509.AuthorityKeyIdentifierExtension("01")];
+      await assert.rejects(startBelow([newId], [oldId]), /names another certificate of its CA/);
+    },
+  );
 
-  scene("prevent the start if they cannot do what is asked", async ({ start, folder, files }) => {
-    mkdirSync(join(folder, "empty"));
-    writeFileSync(join(folder, "half"), foreign.ca + ours.ca.slice(0, 200));
-    const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 1024 });
-    writeFileSync(join(folder, "weak"), privateKey.export({ type: "pkcs8", format: "pem" }));
-    const table = [
-      [{ ca_file: join(folder, "half") }, /a certificate in the file is cut off$/],
-      [{ key_file: join(folder, "weak") }, /an RSA key needs at least 2048 bits$/],
-      [{ ca_file: "", verify_incoming_https: true }, /^VerifyIncoming set but no CA certificates/],
-      [{ key_file: "", verify_incoming_rpc: true }, /^VerifyIncoming requires either a Cert and Key pair/],
-      [{ ca_file: "", verify_server_hostname: true }, /^VerifyOutgoing set, and no CA certificate provided!/],
-      [{ key_file: "/nope" }, /^Failed to load cert\/key pair: open \/nope: no such file/],
-      [{ key_file: files.cert_file }, /^Failed to load cert\/key pair: /],
-      [{ ca_file: files.key_file }, /^Error loading from \S+: Couldn't parse PEM: the file holds no certificate$/],
-      [{ ca_file: "/dev/zero" }, /is not a plain file/],
-      [{ ca_file: "", ca_path: join(folder, "empty") }, /^Error loading from CAPath: no CAs found/],
-    ] as const;
-    for (const [config, message] of table) await assert.rejects(start(config), { code: "config-invalid", message });
-  });
+  scene(
+    "an agent fails to start with config-invalid on missing, malformed or weak TLS files",
+    async ({ start, folder, files }) => {
+      mkdirSync(join(folder, "empty"));
+      writeFileSync(join(folder, "half"), foreign.ca + ours.ca.slice(0, 200));
+      const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 1024 });
+      writeFileSync(join(folder, "weak"), privateKey.export({ type: "pkcs8", format: "pem" }));
+      const table = [
+        [{ ca_file: join(folder, "half") }, /a certificate in the file is cut off$/],
+        [{ key_file: join(folder, "weak") }, /an RSA key needs at least 2048 bits$/],
+        [{ ca_file: "", verify_incoming_https: true }, /^VerifyIncoming set but no CA certificates/],
+        [{ key_file: "", verify_incoming_rpc: true }, /^VerifyIncoming requires either a Cert and Key pair/],
+        [{ ca_file: "", verify_server_hostname: true }, /^VerifyOutgoing set, and no CA certificate provided!/],
+        [{ key_file: "/nope" }, /^Failed to load cert\/key pair: open \/nope: no such file/],
+        [{ key_file: files.cert_file }, /^Failed to load cert\/key pair: /],
+        [{ ca_file: files.key_file }, /^Error loading from \S+: Couldn't parse PEM: the file holds no certificate$/],
+        [{ ca_file: "/dev/zero" }, /is not a plain file/],
+        [{ ca_file: "", ca_path: join(folder, "empty") }, /^Error loading from CAPath: no CAs found/],
+      ] as const;
+      for (const [config, message] of table) await assert.rejects(start(config), { code: "config-invalid", message });
+    },
+  );
 });
 
 describe("a server that has only TLS 1.0", () => {
   if ("Deno" in globalThis) return; // its library cannot be one, or reach one
-  it("is reached only by a client that verifies nobody", async () => {
+  it("the TLS client connects to a TLS 1.0 server only when verifyPeer is off", async () => {
     const { cert, key } = await ours.issue({ role: "server" });
     const lowLevel = "Bun" in globalThis ? {} : { ciphers: "DEFAULT:@SECLEVEL=0" };
     const server = createServer({ cert, key, minVersion: "TLSv1", maxVersion: "TLSv1", ...lowLevel }, (socket) => {

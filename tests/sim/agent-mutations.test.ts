@@ -8,6 +8,6 @@ import { directory, found, seeds } from "./mutation-table.ts";
 /** A seed of whole agents takes some twenty times as long as one of servers alone. */
 const agentSeeds = Math.ceil(seeds * 0.3);
 
-found("an error planted in how agents answer is found by their clients", agentMutations, agentSeeds, async (mutation) =>
+found("mutation tests of the agent's request handling", agentMutations, agentSeeds, async (mutation) =>
   (await loadAgentMutant(mutation, directory))(agentSeeds),
 );

@@ -23,7 +23,7 @@ const seeds = Number(process.env["AGENT_SEEDS"] ?? 8);
 const bootstrapSeeds = Number(process.env["BOOTSTRAP_SEEDS"] ?? 60);
 
 describe("a simulated server", () => {
-  it("keeps every acknowledged key through power failures", async () => {
+  it("a single server keeps every acknowledged KV write through power failures", async () => {
     for (const seed of [1, 2, 3]) {
       const world = new World(seed);
       const { hosts, addresses } = machines(world, 1);
@@ -52,7 +52,7 @@ describe("a simulated server", () => {
     }
   });
 
-  it("answers a blocking query when the key changes, in the same virtual moment for the same seed", async () => {
+  it("a simulated server wakes a blocking query on a key change, at the same virtual time for one seed", async () => {
     const woken = async (): Promise<string> => {
       const world = new World(4);
       const { hosts, addresses } = machines(world, 1);
@@ -87,7 +87,7 @@ describe("a simulated server", () => {
 });
 
 describe("three simulated servers", () => {
-  it("find one another, agree, and go on when the one that led loses its power, which then catches up", async () => {
+  it("a three-server cluster survives the leader's power failure, and the old leader catches up", async () => {
     const world = new World(7);
     const { hosts, addresses } = machines(world, 3);
     await world.run(
@@ -113,7 +113,7 @@ describe("three simulated servers", () => {
 });
 
 describe("three simulated servers under faults", () => {
-  it("answer what is linearizable, and live on afterwards", async () => {
+  it("a three-server cluster keeps KV operations linearizable under random faults", async () => {
     let answered = 0;
     for (let seed = 1; seed <= seeds; seed++) {
       const history = await runAgentSwarm(seed);
@@ -203,7 +203,7 @@ async function runBootstrap(seed: number): Promise<void> {
 }
 
 describe("three simulated servers that have no data yet", () => {
-  it("become one group soon after the last was started and all reach one another", async () => {
+  it("servers with bootstrap_expect = 3 form exactly one cluster once startup faults end", async () => {
     for (let seed = 1; seed <= bootstrapSeeds; seed++) await runBootstrap(seed);
   });
 });

@@ -8,6 +8,6 @@ import { directory, found, seeds } from "./mutation-table.ts";
 /** A seed takes less time than one of a whole group, and the errors show more rarely. */
 const bootstrapSeeds = seeds * 3;
 
-found("an error planted in the bootstrap is found", bootstrapMutations, bootstrapSeeds, async (mutation) =>
+found("mutation tests of cluster bootstrap", bootstrapMutations, bootstrapSeeds, async (mutation) =>
   (await loadBootstrapMutant(mutation, directory))(bootstrapSeeds),
 );

@@ -7,8 +7,8 @@ import { runBootstrap } from "./bootstrap-swarm.ts";
 /** The number of seeds. Each takes about 20 ms. */
 const seeds = Number(process.env["BOOTSTRAP_SEEDS"] ?? 200);
 
-describe("servers that bootstrap a cluster while they are cut off, crash, are paused and are more than expected", () => {
-  it("found one for each server, and each gets into one", async () => {
+describe("cluster bootstrap under faults", () => {
+  it("bootstrap puts every server into exactly one cluster despite partitions, crashes and pauses", async () => {
     let several = 0;
     for (let seed = 1; seed <= seeds; seed++) {
       const story: string[] = [];

@@ -20,24 +20,24 @@ async function run(...words: string[]): Promise<{ code: number; lines: string[] 
 }
 
 describe("the simulate command", () => {
-  it("runs as many seeds as it is told and says how fast", async () => {
+  it("`simulate --seeds --from` runs the given seeds and prints a summary", async () => {
     const { code, lines } = await run("simulate", "--seeds", "3", "--from", "7");
     assert.equal(code, 0);
     assert.match(lines.at(-1) ?? "", /^ok: 3 seeds, .* from 7$/);
   });
 
-  it("replays a seed, line by line when asked", async () => {
+  it("`replay` prints a seed's summary, and its events with --trace", async () => {
     const [short, long] = [await run("replay", "4"), await run("replay", "4", "--trace")];
     assert.match(short.lines[0] ?? "", /^ok: \d+ events, \d+ entries, .* hash [0-9a-f]{16}$/);
     assert.equal(long.lines.at(-1), short.lines[0]);
     assert.ok(long.lines.length > 100);
   });
 
-  it("runs seeds whose disks and networks stay slow", async () => {
+  it("`simulate --recovery slow` passes with permanently slow disks and networks", async () => {
     assert.equal((await run("simulate", "--seeds", "2", "--recovery", "slow")).code, 0);
   });
 
-  it("explains itself to who uses it wrongly", async () => {
+  it("`simulate` and `replay` print the usage and exit with 64 for invalid arguments", async () => {
     for (const words of [
       [],
       ["replay"],
@@ -56,7 +56,7 @@ describe("the simulate command", () => {
 });
 
 describe("a failing seed", () => {
-  it("is reduced: fewer kinds of trouble, the same broken rule", async () => {
+  it("the simulator reduces a failing seed to fewer fault kinds that violate the same invariant", async () => {
     const mutation = mutations.find(({ name }) => name === "vote for a shorter log");
     assert.ok(mutation !== undefined);
     const directory = join(process.env["TEST_ROOT"] as string, ".build", `reduced-${process.pid}`);

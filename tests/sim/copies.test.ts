@@ -42,25 +42,22 @@ describe("copied servers", () => {
     assert.equal(await huntCopies(seeds), undefined);
   });
 
-  simulated(
-    "a leader that is cut off while it removes a voter forms no quorum with a copy of the other one",
-    async (datacenter) => {
-      const [leader, second, third] = await datacenter.found(settings);
-      const host = datacenter.host(second.host);
-      const side = [leader.host.address, host.address];
-      datacenter.world.network.faults.cut = (from, to) => side.includes(from) !== side.includes(to);
-      await assert.rejects(async () => leader.agent.cluster.removeRaftServer?.(third.agent.nodeId, {}));
-      const restarted = await restart(datacenter, leader);
-      await datacenter.start(host, "copy", settings);
-      await sleep(datacenter.world, 60_000);
-      await put(second.agent, "k", "majority");
-      await assert.rejects(put(restarted.agent, "k", "copy"), /No cluster leader/);
-    },
-  );
+  simulated("a leader partitioned while removing a voter forms no quorum with a copy of the other voter", async (datacenter) => {
+    const [leader, second, third] = await datacenter.found(settings);
+    const host = datacenter.host(second.host);
+    const side = [leader.host.address, host.address];
+    datacenter.world.network.faults.cut = (from, to) => side.includes(from) !== side.includes(to);
+    await assert.rejects(async () => leader.agent.cluster.removeRaftServer?.(third.agent.nodeId, {}));
+    const restarted = await restart(datacenter, leader);
+    await datacenter.start(host, "copy", settings);
+    await sleep(datacenter.world, 60_000);
+    await put(second.agent, "k", "majority");
+    await assert.rejects(put(restarted.agent, "k", "copy"), /No cluster leader/);
+  });
 
   for (const cutOff of ["leader", "follower"] as const)
     simulated(
-      `a server whose committed entry is contradicted stops for good, after the ${cutOff} was cut off`,
+      `a server with a conflicting committed entry stops and cannot restart, after a ${cutOff} partition`,
       async (datacenter) => {
         const { majority, alone } = await splitHistory(datacenter, cutOff);
         const stopped = [...majority, alone].filter(({ host }) => !host.up);
@@ -104,7 +101,7 @@ describe("a server that has lost its data", () => {
 });
 
 describe("servers that move", () => {
-  simulated("one of two remaining voters falls silent and moves, and the other confirms it", async (datacenter) => {
+  simulated("a two-voter cluster recovers when the follower loses power and moves to a new address", async (datacenter) => {
     const [leader, second, third] = await datacenter.found();
     third.host.crash("power");
     await recovered(datacenter, [leader, second]);
@@ -128,7 +125,7 @@ describe("servers that move", () => {
     await recovered(datacenter, await move(datacenter, servers, "process"));
   });
 
-  simulated("after all servers have moved, the cluster survives the loss of any one", async (datacenter) => {
+  simulated("a cluster whose servers all moved to new addresses survives the loss of any one", async (datacenter) => {
     const moved = await move(datacenter, await datacenter.found(settings), "power");
     await recovered(datacenter, moved);
     for (const [at, lost] of moved.entries()) {
@@ -139,27 +136,33 @@ describe("servers that move", () => {
     }
   });
 
-  simulated("two of three servers move at once if the third saw their processes end", async (datacenter) => {
+  simulated("a cluster recovers when two of three servers move after the third saw their processes exit", async (datacenter) => {
     const [leader, second, third] = await datacenter.found(settings);
     await recovered(datacenter, [third, ...(await move(datacenter, [leader, second], "process"))]);
   });
 
-  simulated("two of three servers that fell silent move only when the third is restarted", async (datacenter) => {
-    const [leader, second, third] = await datacenter.found(settings);
-    const moved = await move(datacenter, [leader, second], "power");
-    await sleep(datacenter.world, 90_000);
-    await assert.rejects(put(third.agent, "k", "v"), /No cluster leader/);
-    assert.ok(hasLogged(datacenter, third, "Make sure that they are stopped, then restart this server"));
-    await recovered(datacenter, [await restart(datacenter, third), ...moved]);
-  });
+  simulated(
+    "a cluster where two of three servers lose power and move recovers only when the third restarts",
+    async (datacenter) => {
+      const [leader, second, third] = await datacenter.found(settings);
+      const moved = await move(datacenter, [leader, second], "power");
+      await sleep(datacenter.world, 90_000);
+      await assert.rejects(put(third.agent, "k", "v"), /No cluster leader/);
+      assert.ok(hasLogged(datacenter, third, "Make sure that they are stopped, then restart this server"));
+      await recovered(datacenter, [await restart(datacenter, third), ...moved]);
+    },
+  );
 
-  simulated("a moved server and one other wait for the third, and say why", async (datacenter) => {
-    const [leader, second, third] = await datacenter.found(settings);
-    leader.host.crash("process");
-    const moved = await move(datacenter, [second], "process");
-    await sleep(datacenter.world, 90_000);
-    await assert.rejects(put(third.agent, "k", "v"), /No cluster leader/);
-    assert.ok(hasLogged(datacenter, third, "a voter has a new address and may be a copy"));
-    await recovered(datacenter, [await restart(datacenter, leader), third, ...moved]);
-  });
+  simulated(
+    "a moved server and one other elect no leader until the third returns, and the log explains why",
+    async (datacenter) => {
+      const [leader, second, third] = await datacenter.found(settings);
+      leader.host.crash("process");
+      const moved = await move(datacenter, [second], "process");
+      await sleep(datacenter.world, 90_000);
+      await assert.rejects(put(third.agent, "k", "v"), /No cluster leader/);
+      assert.ok(hasLogged(datacenter, third, "a voter has a new address and may be a copy"));
+      await recovered(datacenter, [await restart(datacenter, leader), third, ...moved]);
+    },
+  );
 });

@@ -14,7 +14,7 @@ const file = join(process.env["TEST_ROOT"] as string, "tests/sim/hashes.txt");
 const seeds = 20;
 
 describe("the history of a seed", () => {
-  it("is the pinned one, event by event", async () => {
+  it("the Raft simulator reproduces the pinned history hashes of 20 seeds", async () => {
     const lines: string[] = [];
     for (let seed = 1; seed <= seeds; seed++) {
       const { hash, events, committed } = await simulate({ seed });

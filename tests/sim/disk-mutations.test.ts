@@ -6,9 +6,9 @@ import { diskMutations, driverMutations, hunt, loadMutant } from "./mutants.ts";
 import { directory, found, seeds } from "./mutation-table.ts";
 
 for (const [where, mutations] of [
-  ["the log or the snapshots", diskMutations],
-  ["the driver or its store", driverMutations],
+  ["the WAL and snapshot files", diskMutations],
+  ["the Raft driver and its store", driverMutations],
 ] as const)
-  found(`an error planted in ${where} is found by the simulator`, mutations, seeds, async (mutation) =>
+  found(`mutation tests of ${where}`, mutations, seeds, async (mutation) =>
     hunt(await loadMutant(mutation, directory), seeds, mutation),
   );

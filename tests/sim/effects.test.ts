@@ -13,10 +13,10 @@ const unlimitedTrees: Mutation = {
   edits: [["return this.#rows < 0 || this.#bytes < 0;", "return false;"]],
 };
 
-describe("the effect of a command is bounded by its size", () => {
+describe("bounds on the effect of an FSM command", () => {
   for (const kind of kinds) it(kind, () => assert.equal(excessOf(kind), undefined));
 
-  it(`and this finds a planted error: ${unlimitedTrees.name}`, async () => {
+  it(`the check of FSM command effects detects the mutation: ${unlimitedTrees.name}`, async () => {
     mkdirSync(directory, { recursive: true });
     try {
       const mutant = (await load(unlimitedTrees, "tests/sim/effects.ts", directory)) as { readonly excessOf: typeof excessOf };

@@ -3,7 +3,7 @@ import { poolOf } from "../simulator/gossip/experiments.ts";
 import type { GossipHost } from "../simulator/gossip/host.ts";
 import { assert, it } from "../support/harness.ts";
 
-it("a server whose process has ended has the whole time of a suspicion to come back", () => {
+it("SWIM marks a server failed only after the full suspicion timeout, even if its exit was noticed", () => {
   for (let seed = 1; seed <= 5; seed++) {
     const { world } = poolOf({ seed, members: 3 });
     const [victim, ...others] = world.hosts as [GossipHost, ...GossipHost[]];

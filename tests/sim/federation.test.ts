@@ -119,7 +119,7 @@ async function failure(world: World, act: () => Promise<unknown>): Promise<{ rea
 }
 
 describe("two simulated datacenters", () => {
-  it("are one pool of servers though only one of them was told an address, and each knows both datacenters", async () => {
+  it("one retry_join_wan address joins all servers of two datacenters into one WAN pool", async () => {
     await federated("join", async ({ world, a1, a2, b1, b2 }) => {
       for (const agent of [a1, a2]) assert.deepEqual(agent.cluster.datacenters(), ["dc1", "dc2"]);
       // The other datacenter is infinitely far away until its servers have answered a ping.
@@ -136,7 +136,7 @@ describe("two simulated datacenters", () => {
     });
   });
 
-  it("write and read in each other, wherever a request comes in, and a blocking read wakes across", async () => {
+  it("federated datacenters forward KV writes, reads and blocking queries to each other", async () => {
     await federated("requests", async ({ world, a2, b1, b2 }) => {
       await eventually(world, 60_000, () => put(a2, "k", "from dc1", "dc2"));
       assert.equal(await get(b2, "k"), "from dc1");
@@ -164,7 +164,7 @@ describe("two simulated datacenters", () => {
     });
   });
 
-  it("go on by themselves when they are cut off, say so within bounded time, and find each other again", async () => {
+  it("partitioned datacenters work locally, fail remote requests in bounded time, and reconnect", async () => {
     await federated("partition", async ({ world, a1, b1, b2, setCut }) => {
       await eventually(world, 60_000, () => put(a1, "k", "before", "dc2"));
       setCut(true);
@@ -196,7 +196,7 @@ describe("two simulated datacenters", () => {
     });
   });
 
-  it("forget a datacenter whose servers left, also who waits for an answer from there", async () => {
+  it("a datacenter whose servers left is removed, and new and blocked queries to it fail", async () => {
     await federated("leave", async ({ world, a1, b1, b2 }) => {
       await eventually(world, 60_000, () => put(a1, "k", "v", "dc2"));
       const request = {
@@ -226,7 +226,7 @@ const seeds = Number(process.env["FEDERATION_SEEDS"] ?? 3);
 
 describe("two simulated datacenters with lossy links, cut off from each other again and again", () => {
   for (let seed = 1; seed <= seeds; seed++)
-    it(`keep what was acknowledged across, each in its own datacenter (seed ${seed})`, async () => {
+    it(`federated datacenters keep acknowledged remote writes through packet loss and partitions (seed ${seed})`, async () => {
       await federated(`swarm ${seed}`, async ({ world, a1, a2, b1, b2, setCut }) => {
         const random = world.random.fork("federation swarm");
         world.network.faults.loss = below(random, 30);

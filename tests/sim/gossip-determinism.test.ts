@@ -15,7 +15,7 @@ const hashes = join(process.env["TEST_ROOT"] as string, "tests/sim/gossip-hashes
 const seeds = Number(process.env["GOSSIP_SEEDS"] ?? 12);
 
 describe("small pools under all faults", () => {
-  it("keep their invariants, and the history of a seed is the pinned one", () => {
+  it("simulated gossip keeps its invariants under faults and reproduces the pinned history hashes", () => {
     const lines: string[] = [];
     for (let seed = 1; seed <= seeds; seed++) {
       const run = trapAmbient(() => runGossipSeed({ seed }));

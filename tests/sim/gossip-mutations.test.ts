@@ -12,10 +12,10 @@ const seeds = Number(process.env["MUTATION_SEEDS"] ?? 40);
 
 const directory = join(process.env["TEST_ROOT"] as string, ".build", `gossip-mutants-${process.pid}`);
 
-describe("an error planted in the gossip protocol is found by the simulator", () => {
+describe("mutation tests of the gossip protocol", () => {
   const found: string[] = [];
   for (const mutation of gossipMutations) {
-    it(mutation.name, async () => {
+    it(`the simulator detects the mutation: ${mutation.name}`, async () => {
       mkdirSync(directory, { recursive: true });
       try {
         const run = await loadGossipMutant(mutation, directory);

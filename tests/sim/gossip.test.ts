@@ -17,25 +17,25 @@ import {
 import { render, tables } from "../simulator/gossip/tables.ts";
 import { assert, describe, it } from "../support/harness.ts";
 
-describe("a pool of hundreds", () => {
-  it("knows a new member within a second, and so does it the pool", () => {
+describe("large simulated gossip pools", () => {
+  it("gossip spreads a join to all of 200 members within 1.5 s", () => {
     const { half, all, itself } = joining({ seed: 1, members: 200 });
     assert.ok((half ?? Infinity) < 700 && (all ?? Infinity) < 1500 && (itself ?? Infinity) < 100, `${half} ${all} ${itself}`);
   });
 
-  it("comes together from nothing within ten seconds", () => {
+  it("a gossip pool of 60 members forms within 10 s", () => {
     const { all } = forming({ seed: 1, members: 60 });
     assert.ok((all ?? Infinity) < 10_000, `${all}`);
   });
 
-  it("hears an event within a second and a half, also when every fourth packet is lost", () => {
+  it("gossip delivers a user event to 120 members within 1.5 s, even with 25% packet loss", () => {
     for (const lossPerMille of [0, 250]) {
       const { all, missed } = broadcasting({ seed: 1, members: 120, lossPerMille });
       assert.ok(missed === 0 && (all ?? Infinity) < 1500, `${lossPerMille}: ${all}, ${missed} missed`);
     }
   });
 
-  it("knows of a crash everywhere soon after it is declared anywhere, as fast with Lifeguard as without", () => {
+  it("gossip spreads a detected crash to 100 members within 2 s, with or without Lifeguard", () => {
     const [plain, guarded] = [plainSwim, lifeguard].map((variant) => failing({ seed: 1, variant, members: 100, crashes: 4 }));
     assert.ok(plain !== undefined && guarded !== undefined);
     for (const { declared, known } of [plain, guarded])
@@ -43,7 +43,7 @@ describe("a pool of hundreds", () => {
     assert.ok(guarded.known < plain.known * 1.3, `${guarded.known} ${plain.known}`);
   });
 
-  it("comes to coordinates that tell round trips to a few percent", () => {
+  it("network coordinates of 40 members reach a median error below 10% within three minutes", () => {
     const [start, end] = placing({ seed: 1, members: 40, moments: [0, 180] });
     assert.ok(
       start !== undefined && end !== undefined && start.median > 0.5 && end.median < 0.1,
@@ -51,7 +51,7 @@ describe("a pool of hundreds", () => {
     );
   });
 
-  it("is whole again after a partition, both ways or one way, and has lost nobody", () => {
+  it("a gossip pool loses no member and converges after a two-way or one-way partition", () => {
     for (const kind of ["halves", "one way"] as const) {
       const { reports, healed, lost } = parting({ seed: 1, members: 40, kind, seconds: 45 });
       assert.ok(reports > 0 && lost === 0, `${kind}: ${reports} reports, ${lost} lost`);
@@ -60,10 +60,10 @@ describe("a pool of hundreds", () => {
   });
 });
 
-describe("a tenth of the members stalls again and again", () => {
+describe("gossip with repeatedly stalling members", () => {
   const stalls = { seed: 1, members: 60, stalled: 6, lossPerMille: 0, seconds: 60 };
 
-  it("while their messages wait: SWIM declares healthy members failed, Lifeguard next to none", () => {
+  it("Lifeguard reports at least 20 times fewer false failures than plain SWIM when messages stall", () => {
     const [plain, guarded] = [plainSwim, lifeguard].map((variant) =>
       wronging({ ...stalls, variant, kind: "messages", stall: 16_000, run: 50 }),
     );
@@ -73,7 +73,7 @@ describe("a tenth of the members stalls again and again", () => {
     assert.ok(guarded.known !== undefined, "the real crash is found nevertheless");
   });
 
-  it("as processes that are paused: with the stall detector they accuse nobody of their own silence", () => {
+  it("the SWIM stall detector keeps paused members from suspecting healthy ones", () => {
     const found = variants.map((variant) => wronging({ ...stalls, variant, kind: "process", stall: 8000, run: 2 }));
     const [plain, guarded, sensing] = found;
     assert.ok(plain !== undefined && guarded !== undefined && sensing !== undefined);
@@ -84,14 +84,14 @@ describe("a tenth of the members stalls again and again", () => {
   });
 });
 
-describe("the tables and the command", () => {
-  it("renders a table as Markdown", () => {
+describe("the gossip simulator's tables and command line", () => {
+  it("the gossip simulator renders a result table as Markdown", () => {
     const lines = render({ title: "T", head: ["a", "long"], rows: [["1", "2"]] });
     assert.deepEqual(lines, ["### T", "", "| a | long |", "|---|------|", "| 1 | 2    |", ""]);
     assert.equal(tables.length, 6);
   });
 
-  it("runs one pool of any size, a number of seeds, and explains itself to who uses it wrongly", () => {
+  it("`simulate --gossip` runs with --members or --seeds, and exits with 64 for invalid arguments", () => {
     const run = (...words: string[]) => {
       const lines: string[] = [];
       const code = gossipMain(words, { print: (line) => lines.push(line), now: () => 0, cpu: () => 0, memory: () => 0 });
@@ -108,7 +108,7 @@ describe("the tables and the command", () => {
       assert.equal(run(...words).code, 64, words.join(" "));
   });
 
-  it("a variant says how it differs from production, which differs in nothing", () => {
+  it("the gossip simulator's stall detector variant overrides no production setting", () => {
     assert.deepEqual(withStallSensor.swim, {});
     assert.equal(poolOf({ seed: 1, members: 2 }).world.hosts.length, 2);
   });

@@ -6,14 +6,14 @@ import { directory, found } from "./mutation-table.ts";
 
 const seeds = 40;
 
-found("an error planted in who holds an identity is found", identityMutations, seeds, async (mutation) => {
+found("mutation tests of node identity", identityMutations, seeds, async (mutation) => {
   const module = (await load(mutation, "tests/sim/identity-swarm.ts", directory)) as {
     readonly huntIdentities: typeof huntIdentities;
   };
   return module.huntIdentities(seeds);
 });
 
-found("an error planted in the handling of copied servers is found", copyMutations, seeds, async (mutation) => {
+found("mutation tests of the handling of copied servers", copyMutations, seeds, async (mutation) => {
   const module = (await load(mutation, "tests/sim/copy-swarm.ts", directory)) as { readonly huntCopies: typeof huntCopies };
   return module.huntCopies(seeds);
 });

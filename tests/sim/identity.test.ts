@@ -25,30 +25,27 @@ function groupBecomes({ world }: Datacenter, at: Machine, expected: readonly str
   return eventually(world, async () => assert.deepEqual(await groupOf(at), expected.toSorted()));
 }
 
-describe("while the originals run", () => {
-  it("forged gossip and clones change neither the group nor the catalog", async () => {
+describe("clones and forged gossip beside running originals", () => {
+  it("forged gossip and cloned agents change neither the Raft configuration nor the catalog", async () => {
     assert.equal(await huntIdentities(seeds), undefined);
   });
 
   for (const name of ["c1", "c2"])
-    story(
-      `a clone of the client c1 with the name ${name} leaves its services, and both logs name both addresses`,
-      async (datacenter) => {
-        const [leader] = await datacenter.found();
-        const original = await datacenter.start(datacenter.host(), "c1", web);
-        await sleep(datacenter.world, 10_000);
-        const clone = await datacenter.start(datacenter.host(), name, { server: false, node_id: original.agent.nodeId });
-        for (let second = 0; second < 45; second++) {
-          await sleep(datacenter.world, 1000);
-          assert.deepEqual(await instancesOf(leader, "web"), ["c1 10.0.0.4 passing"]);
-        }
-        const namesBoth = (line: string): boolean =>
-          /conflict/i.test(line) && addressesOf(original, clone).every((at) => line.includes(at));
-        for (const { host } of [original, clone]) assert.ok(datacenter.logs.get(host.address)?.some(namesBoth), host.address);
-      },
-    );
+    story(`a clone of client c1 named ${name} does not affect c1's services, and both log the conflict`, async (datacenter) => {
+      const [leader] = await datacenter.found();
+      const original = await datacenter.start(datacenter.host(), "c1", web);
+      await sleep(datacenter.world, 10_000);
+      const clone = await datacenter.start(datacenter.host(), name, { server: false, node_id: original.agent.nodeId });
+      for (let second = 0; second < 45; second++) {
+        await sleep(datacenter.world, 1000);
+        assert.deepEqual(await instancesOf(leader, "web"), ["c1 10.0.0.4 passing"]);
+      }
+      const namesBoth = (line: string): boolean =>
+        /conflict/i.test(line) && addressesOf(original, clone).every((at) => line.includes(at));
+      for (const { host } of [original, clone]) assert.ok(datacenter.logs.get(host.address)?.some(namesBoth), host.address);
+    });
 
-  story("a full copy of a server gets no vote from a server that is then cut off with it", async (datacenter) => {
+  story("a full copy of a server forms no quorum with a follower that is partitioned with it", async (datacenter) => {
     const { world } = datacenter;
     const [leader, second, third] = await datacenter.found();
     await sleep(world, 20_000);
@@ -81,7 +78,7 @@ describe("while the originals run", () => {
     assert.deepEqual(await instancesOf(servers[0], "web"), [`c1 ${original.host.address} passing`]);
   });
 
-  story("a clone under another name keeps no other agent from joining", async (datacenter) => {
+  story("a cloned node ID under another name does not keep other agents from joining", async (datacenter) => {
     const [leader] = await datacenter.found();
     const original = await datacenter.start(datacenter.host(), "c1", web);
     await datacenter.start(datacenter.host(), "c2", { server: false, node_id: original.agent.nodeId });
@@ -90,7 +87,7 @@ describe("while the originals run", () => {
     assert.equal(await agent.cluster.join([leader.host.address], "lan"), 1);
   });
 
-  story("a second agent of the same name leaves without taking the services of the first", async (datacenter) => {
+  story("an agent with a duplicate node name leaves without deregistering the original's services", async (datacenter) => {
     const [leader] = await datacenter.found();
     const original = await datacenter.start(datacenter.host(), "c1", web);
     await sleep(datacenter.world, 10_000);
@@ -107,7 +104,7 @@ describe("while the originals run", () => {
 
 describe("a machine that starts again at another address", () => {
   for (const how of ["process", "power"] as const)
-    story(`keeps its vote with its log, after the loss of its ${how}`, async (datacenter) => {
+    story(`a server that moves to a new address with its log stays a voter after a ${how} failure`, async (datacenter) => {
       const [leader, second, third] = await datacenter.found({ autopilot: { cleanup_dead_servers: false } });
       third.host.crash(how);
       const moved = await datacenter.start(datacenter.host(third.host), nameOf(third));
@@ -117,7 +114,7 @@ describe("a machine that starts again at another address", () => {
       await eventually(datacenter.world, async () => assert.ok((await instancesOf(leader, "consul")).includes(listed)));
     });
 
-  story("finds its group when all servers have moved at once", async (datacenter) => {
+  story("a cluster recovers with its data when all servers move to new addresses at once", async (datacenter) => {
     const before = await datacenter.found();
     for (const { host } of before) host.crash("process");
     const hosts = before.map(({ host }) => datacenter.host(host));
@@ -126,7 +123,7 @@ describe("a machine that starts again at another address", () => {
     assert.equal(await get((after[0] as Machine).agent, "founded"), "yes");
   });
 
-  story("keeps its services as a client with a new name", async (datacenter) => {
+  story("a client agent keeps its services when it restarts with a new address and node name", async (datacenter) => {
     const [leader] = await datacenter.found();
     const { host } = await datacenter.start(datacenter.host(), "c1", web);
     await sleep(datacenter.world, 10_000);
@@ -138,7 +135,7 @@ describe("a machine that starts again at another address", () => {
 
 describe("a clone of a server that is gone", () => {
   for (const log of ["empty", "older"] as const) {
-    story(`with an ${log} log begins as a learner`, async (datacenter) => {
+    story(`a clone of a dead server with an ${log} log joins as a non-voter before it is promoted`, async (datacenter) => {
       const [leader, second, third] = await datacenter.found({ autopilot: { cleanup_dead_servers: false } });
       const host = datacenter.host(log === "older" ? third.host : undefined);
       await put(leader.agent, "k", "v");
@@ -150,33 +147,36 @@ describe("a clone of a server that is gone", () => {
     });
 
     for (const place of ["another", "the same"])
-      story(`with an ${log} log at ${place} address elects no leader that lacks an acknowledged write`, async (datacenter) => {
-        const { world } = datacenter;
-        const [leader, behind, third] = await datacenter.found();
-        const host = datacenter.host(log === "older" ? third.host : undefined);
-        await put(leader.agent, "k", "old");
-        await sleep(world, 11_000);
-        world.network.faults.cut = (from, to) => from === behind.host.address || to === behind.host.address;
-        await put(leader.agent, "k", "acknowledged");
-        for (const lost of [leader, third]) lost.host.crash("power");
-        await sleep(world, 20_000);
-        world.network.faults.cut = () => false;
-        if (place === "the same") {
-          third.host.disk.copyFrom(host.disk);
-          third.host.restart();
-        }
-        await datacenter.start(place === "the same" ? third.host : host, "clone", { node_id: third.agent.nodeId });
-        await sleep(world, 90_000);
-        await assert.rejects(get(behind.agent, "k"), /No cluster leader/);
-        leader.host.restart();
-        await datacenter.start(leader.host, nameOf(leader));
-        assert.equal(await eventually(world, () => get(behind.agent, "k")), "acknowledged");
-      });
+      story(
+        `a server clone with an ${log} log at ${place} address elects no leader lacking an acknowledged write`,
+        async (datacenter) => {
+          const { world } = datacenter;
+          const [leader, behind, third] = await datacenter.found();
+          const host = datacenter.host(log === "older" ? third.host : undefined);
+          await put(leader.agent, "k", "old");
+          await sleep(world, 11_000);
+          world.network.faults.cut = (from, to) => from === behind.host.address || to === behind.host.address;
+          await put(leader.agent, "k", "acknowledged");
+          for (const lost of [leader, third]) lost.host.crash("power");
+          await sleep(world, 20_000);
+          world.network.faults.cut = () => false;
+          if (place === "the same") {
+            third.host.disk.copyFrom(host.disk);
+            third.host.restart();
+          }
+          await datacenter.start(place === "the same" ? third.host : host, "clone", { node_id: third.agent.nodeId });
+          await sleep(world, 90_000);
+          await assert.rejects(get(behind.agent, "k"), /No cluster leader/);
+          leader.host.restart();
+          await datacenter.start(leader.host, nameOf(leader));
+          assert.equal(await eventually(world, () => get(behind.agent, "k")), "acknowledged");
+        },
+      );
   }
 });
 
 describe("a server that leaves", () => {
-  story("is removed although it still answers", async (datacenter) => {
+  story("a leaving server is removed from the Raft configuration although it still responds", async (datacenter) => {
     const [leader, second, third] = await datacenter.found();
     void third.agent.leave();
     await groupBecomes(datacenter, leader, addressesOf(leader, second));

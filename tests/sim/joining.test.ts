@@ -53,7 +53,7 @@ const seeEachOther = (pool: "lan" | "wan") => (agents: readonly Agent[]) =>
 const dialTimeout: Millis = 10_000;
 
 const lateServer = (at: Millis): Case => ({
-  title: `a server that all others join, ${at / 1000} s after them`,
+  title: `retry_join forms a cluster when the only listed server starts ${at / 1000} s late`,
   agents: [
     server(() => ({}), at),
     server(([first]) => ({ retry_join: [first] })),
@@ -69,28 +69,28 @@ const cases: readonly Case[] = [
   lateServer(31_000),
   lateServer(275_000),
   {
-    title: "servers that all have the same retry_join, when the network is late",
+    title: "servers with the same retry_join list elect a leader when the network comes up late",
     agents: three((all) => ({ retry_join: all })),
     networkAt: 60_000,
     finally: haveLeader,
     within: dialTimeout + 5000,
   },
   {
-    title: "servers that all have the same start_join, when the network is late",
+    title: "servers with the same start_join list elect a leader when the network comes up late",
     agents: three((all) => ({ start_join: all })),
     networkAt: 60_000,
     finally: haveLeader,
     within: dialTimeout + 5000,
   },
   {
-    title: "servers that join a name, which stands for each server itself at first, and later for all",
+    title: "retry_join forms a cluster from a DNS name that at first resolves only to each server itself",
     agents: three(() => ({ retry_join: ["servers.test"] })),
     nameAt: 40_000,
     finally: haveLeader,
     within: 5000,
   },
   {
-    title: "five servers in two racks, when the network between the racks is late",
+    title: "retry_join forms a cluster of five servers when the link between their two racks comes up late",
     agents: Array.from({ length: 5 }, () => server((all) => ({ bootstrap_expect: 5, retry_join: all }))),
     groups: "aabbb",
     networkAt: 60_000,
@@ -98,19 +98,19 @@ const cases: readonly Case[] = [
     within: dialTimeout + 5000,
   },
   {
-    title: "a lone server with a leader, that lists itself and a server that lists nobody",
+    title: "a lone leader whose retry_join lists itself keeps retrying until it joins a late server",
     agents: [server((all) => ({ bootstrap_expect: 1, retry_join: all })), server(() => ({ bootstrap_expect: 0 }), 50_000)],
     finally: haveLeader,
     within: 5000,
   },
   {
-    title: "a client that lists itself and a server that comes late",
+    title: "a client whose retry_join lists itself keeps retrying until it joins a late server",
     agents: [server(() => ({ bootstrap_expect: 1 }), 50_000), { settings: (all) => ({ retry_join: all }) }],
     finally: seeEachOther("lan"),
     within: 5000,
   },
   {
-    title: "servers of two datacenters with the same retry_join_wan, when the network between them is late",
+    title: "a shared retry_join_wan list joins two datacenters when the link between them comes up late",
     agents: ["dc1", "dc1", "dc2", "dc2"].map((datacenter) =>
       server((all) => ({
         datacenter,
@@ -169,7 +169,7 @@ async function play(story: Case, seed: number): Promise<void> {
 }
 
 describe("a client agent that comes back", () => {
-  it("knows its servers when its ports open", async () => {
+  it("a restarted client agent without join addresses serves a KV read right after startup", async () => {
     const world = new World(1);
     const [first, second] = [world.host("s1"), world.host("c1")];
     await world.run(
@@ -187,7 +187,7 @@ describe("a client agent that comes back", () => {
   });
 });
 
-describe("agents find one another:", () => {
+describe("joining with late servers or networks", () => {
   for (const story of cases)
     it(story.title, async () => {
       for (const seed of [1, 2]) await play(story, seed);

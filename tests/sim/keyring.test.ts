@@ -113,7 +113,7 @@ async function rotate(seed: number): Promise<number> {
 }
 
 describe("the keys of three simulated agents", () => {
-  it("rotate through power failures, and nobody is left behind", async () => {
+  it("gossip key rotation completes on all three agents despite crashes and power failures", async () => {
     let repeated = 0;
     for (let seed = 1; seed <= seeds; seed++) repeated += await rotate(seed);
     assert.ok(repeated >= seeds, `${repeated} steps were repeated in ${seeds} seeds`);

@@ -20,15 +20,18 @@ function scenario(name: string, run: (datacenter: Datacenter, servers: [Machine,
 }
 
 for (const stays of [0, 1, 2])
-  scenario(`a server goes on alone if the two others leave together: server ${stays + 1} stays`, async ({ world }, servers) => {
-    const last = servers[stays] as Machine;
-    await Promise.all(servers.filter((server) => server !== last).map(leave));
-    await sleep(world, 1000);
-    assert.deepEqual(await groupOf(last), [last.host.address]);
-    await put(last.agent, "alone", "yes");
-  });
+  scenario(
+    `server ${stays + 1} of three keeps accepting writes when the other two leave together`,
+    async ({ world }, servers) => {
+      const last = servers[stays] as Machine;
+      await Promise.all(servers.filter((server) => server !== last).map(leave));
+      await sleep(world, 1000);
+      assert.deepEqual(await groupOf(last), [last.host.address]);
+      await put(last.agent, "alone", "yes");
+    },
+  );
 
-scenario("any two of three servers that have all left together can start the cluster again", async (datacenter, servers) => {
+scenario("a cluster whose three servers left together can restart without its last leader", async (datacenter, servers) => {
   const left = Promise.all(servers.map(leave));
   await sleep(datacenter.world, 2000);
   const lastLeader = servers.find(({ agent }) => agent.cluster.isLeader());

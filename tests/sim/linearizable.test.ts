@@ -23,33 +23,33 @@ const op = (call: number, end: number, input: KeyInput, output?: KeyOutput): Key
 });
 const verdict = (...history: KeyOperation[]): string => linearizable(keyModel, history).kind;
 
-describe("a history is linearizable", () => {
-  it("when nothing happened", () => assert.equal(verdict(), "linearizable"));
+describe("linearizable histories", () => {
+  it("the linearizability checker accepts an empty history", () => assert.equal(verdict(), "linearizable"));
 
-  it("when each operation follows the last", () =>
+  it("the linearizability checker accepts a sequential history", () =>
     assert.equal(verdict(op(0, 1, get, saw(undefined)), op(2, 3, put("a"), took), op(4, 5, get, saw("a"))), "linearizable"));
 
-  it("when a read that overlaps a write sees the old or the new value", () => {
+  it("the linearizability checker accepts the old or the new value for a read that overlaps a write", () => {
     for (const value of [undefined, "a"])
       assert.equal(verdict(op(0, 10, put("a"), took), op(1, 2, get, saw(value))), "linearizable");
   });
 
-  it("when an unanswered write took effect, at any later time", () =>
+  it("the linearizability checker accepts an unacknowledged write that takes effect much later", () =>
     assert.equal(verdict(op(0, never, put("a")), op(1, 2, get, saw(undefined)), op(100, 101, get, saw("a"))), "linearizable"));
 
-  it("when an unanswered write never took effect", () =>
+  it("the linearizability checker accepts an unacknowledged write that never takes effect", () =>
     assert.equal(verdict(op(0, never, put("a")), op(100, 101, get, saw(undefined))), "linearizable"));
 
-  it("when an operation returns at the time another is called: they are concurrent", () =>
+  it("the linearizability checker treats a return and a call at the same time as concurrent", () =>
     assert.equal(verdict(op(0, 2, put("a"), took), op(2, 3, get, saw(undefined))), "linearizable"));
 
-  it("when the order that explains it is not the order of calls", () =>
+  it("the linearizability checker accepts concurrent writes that take effect out of call order", () =>
     assert.equal(
       verdict(op(0, 10, put("a"), took), op(1, 9, put("b"), took), op(2, 3, get, saw("b")), op(11, 12, get, saw("a"))),
       "linearizable",
     ));
 
-  it("when a session that ended without telling lets another take the lock", () =>
+  it("the linearizability checker accepts a lock acquisition after an unacknowledged session end", () =>
     assert.equal(
       verdict(
         op(0, 1, acquire("s"), took),
@@ -60,11 +60,11 @@ describe("a history is linearizable", () => {
     ));
 });
 
-describe("a history is impossible", () => {
-  it("when a read misses a write that returned before it began", () =>
+describe("non-linearizable histories", () => {
+  it("the linearizability checker rejects a read that misses a completed write", () =>
     assert.equal(verdict(op(0, 1, put("a"), took), op(2, 3, get, saw(undefined))), "impossible"));
 
-  it("when two reads see two writes in opposite orders", () =>
+  it("the linearizability checker rejects reads that see two writes in opposite orders", () =>
     assert.equal(
       verdict(
         op(0, 10, put("a"), took),
@@ -76,28 +76,28 @@ describe("a history is impossible", () => {
       "impossible",
     ));
 
-  it("when a value is read before anybody began to write it", () =>
+  it("the linearizability checker rejects a read of a value before its write began", () =>
     assert.equal(verdict(op(0, 1, get, saw("a")), op(2, 3, put("a"), took)), "impossible"));
 
-  it("when two compare-and-sets of one value both take effect", () =>
+  it("the linearizability checker rejects two successful compare-and-sets of the same value", () =>
     assert.equal(verdict(op(0, 1, put("a"), took), op(2, 9, cas("a", "b"), took), op(2, 9, cas("a", "c"), took)), "impossible"));
 
-  it("when a compare-and-set fails although nobody interfered", () =>
+  it("the linearizability checker rejects a compare-and-set that fails without a competing write", () =>
     assert.equal(verdict(op(0, 1, put("a"), took), op(2, 3, cas("a", "b"), tookNot)), "impossible"));
 
-  it("when two sessions hold one lock", () =>
+  it("the linearizability checker rejects two sessions holding one lock", () =>
     assert.equal(verdict(op(0, 1, acquire("s"), took), op(2, 3, acquire("t"), took)), "impossible"));
 
-  it("when a seen write that was never answered is unseen again", () =>
+  it("the linearizability checker rejects an unacknowledged write that is read and then disappears", () =>
     assert.equal(verdict(op(0, never, put("a")), op(1, 2, get, saw("a")), op(3, 4, get, saw(undefined))), "impossible"));
 });
 
-describe("a drawn history", () => {
+describe("random histories", () => {
   const inputs = fc.constantFrom<KeyInput>(get, put("a"), put("b"), put("c"), cas("a", "b"), cas(undefined, "c"), {
     kind: "delete",
   });
 
-  it("that one copy produced is linearizable, however calls and returns are stretched", () => {
+  it("the linearizability checker accepts random sequential histories with widened call intervals", () => {
     fc.assert(
       fc.property(fc.array(fc.tuple(inputs, fc.nat(3), fc.nat(3), fc.boolean()), { maxLength: 40 }), (drawn) => {
         let state = keyModel.initial;
@@ -112,7 +112,7 @@ describe("a drawn history", () => {
     );
   });
 
-  it("that no copy can have produced is found impossible: a value that nobody wrote", () => {
+  it("the linearizability checker rejects random histories that read a value that was never written", () => {
     fc.assert(
       fc.property(fc.array(fc.tuple(inputs, fc.nat(3)), { maxLength: 20 }), (drawn) => {
         let state = keyModel.initial;

@@ -6,12 +6,12 @@ import { directory, found } from "./mutation-table.ts";
 
 const seeds = Number(process.env["MUTATION_SEEDS"] ?? 4000);
 
-describe("a log that lives through crashes", () => {
-  it("holds what it acknowledged, and refuses only damage", () => {
+describe("the WAL under simulated crashes", () => {
+  it("the WAL keeps acknowledged entries through random crashes and fails to open only if corrupted", () => {
     assert.equal(huntLog(runLog, seeds)?.failure.message, undefined);
   });
 });
 
-found("an error planted in the log is found by the log alone", logMutations, seeds, async (mutation) =>
+found("mutation tests of the WAL alone", logMutations, seeds, async (mutation) =>
   huntLog(await loadLogMutant(mutation, directory), seeds),
 );

@@ -17,7 +17,7 @@ import {
 
 const lists = [mutations, diskMutations, logMutations, driverMutations, agentMutations, identityMutations, viewMutations];
 
-it("the text that each planted error replaces is in its file exactly once", () => {
+it("the source text that each mutation test replaces occurs exactly once in its file", () => {
   for (const mutation of [...lists, copyMutations, timeoutMutations, bootstrapMutations, gossipMutations].flat())
     assert.doesNotThrow(() => mutated(mutation));
 });

@@ -369,7 +369,7 @@ export const logMutations: readonly Mutation[] = [
   one(
     "cut whatever is damaged at the tail",
     wal,
-    'return "the last record fails its checksum, and all of it was written";',
+    'return "the last record fails its checksum, although it was fully written";',
     "return undefined;",
   ),
   one(
@@ -510,7 +510,7 @@ export const agentMutations: readonly Mutation[] = [
 
 /** Errors that let forged gossip or a clone take an identity (identity-swarm.ts). */
 export const identityMutations: readonly Mutation[] = [
-  one("a link follows a clone", "core/peers/locator.ts", '"the first one still answers"', "undefined"),
+  one("a link follows a clone", "core/peers/locator.ts", '"the server is still reachable at its first address"', "undefined"),
   one(
     "autopilot believes gossip",
     "core/agent/leader/identities.ts",

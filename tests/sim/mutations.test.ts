@@ -2,6 +2,6 @@
 import { hunt, loadMutant, mutations } from "./mutants.ts";
 import { directory, found, seeds } from "./mutation-table.ts";
 
-found("a planted error is found by the simulator", mutations, seeds, async (mutation) =>
+found("mutation tests of Raft and the catalog", mutations, seeds, async (mutation) =>
   hunt(await loadMutant(mutation, directory), seeds, mutation),
 );

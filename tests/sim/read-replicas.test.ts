@@ -65,7 +65,7 @@ async function nonVoterMeta({ agent }: Machine, node: string): Promise<string | 
 }
 
 describe("a read replica", () => {
-  story("gets no vote and no leadership, and adds nothing to the failure tolerance", async (datacenter) => {
+  story("a read replica is never promoted, cannot be given leadership and adds no failure tolerance", async (datacenter) => {
     const voters = await datacenter.found();
     const replicas = [await addReplica(datacenter, "r1"), await addReplica(datacenter, "r2")];
     await sleep(datacenter.world, promotionTime);
@@ -82,22 +82,25 @@ describe("a read replica", () => {
     );
   });
 
-  story("forwards writes, answers in every consistency mode, and answers stale reads without a leader", async (datacenter) => {
-    const voters = await datacenter.found();
-    const { agent } = await addReplica(datacenter);
-    for (const consistency of ["default", "consistent"] as const) {
-      await put(voters[0].agent, "k", consistency);
-      assert.equal(await get(agent, "k", consistency), consistency);
-    }
-    await put(agent, "k", "last");
-    assert.equal(await get(agent, "k"), "last");
-    for (const { host } of voters) host.crash("process");
-    await sleep(datacenter.world, promotionTime);
-    assert.equal(await get(agent, "k", "stale"), "last");
-    await assert.rejects(get(agent, "k"), /No cluster leader/);
-  });
+  story(
+    "a read replica forwards writes, serves all consistency modes, and serves stale reads without a leader",
+    async (datacenter) => {
+      const voters = await datacenter.found();
+      const { agent } = await addReplica(datacenter);
+      for (const consistency of ["default", "consistent"] as const) {
+        await put(voters[0].agent, "k", consistency);
+        assert.equal(await get(agent, "k", consistency), consistency);
+      }
+      await put(agent, "k", "last");
+      assert.equal(await get(agent, "k"), "last");
+      for (const { host } of voters) host.crash("process");
+      await sleep(datacenter.world, promotionTime);
+      assert.equal(await get(agent, "k", "stale"), "last");
+      await assert.rejects(get(agent, "k"), /No cluster leader/);
+    },
+  );
 
-  story("answers the reads of client agents", async (datacenter) => {
+  story("a read replica serves a client agent's stale read while the only voter is down", async (datacenter) => {
     const voter = await datacenter.start(datacenter.host(), "s1", { bootstrap: true });
     const replica = await addReplica(datacenter);
     await put(replica.agent, "k", "v");
@@ -107,7 +110,7 @@ describe("a read replica", () => {
     assert.equal(await eventually(datacenter.world, () => get(client.agent, "k", "stale")), "v");
   });
 
-  story("does not count for bootstrap_expect, even with forged tags", async (datacenter) => {
+  story("a read replica does not count for bootstrap_expect, even with forged tags", async (datacenter) => {
     const start = (name: string) => datacenter.start(datacenter.host(), name, { bootstrap_expect: 3 });
     const voters = [await start("s1"), await start("s2")];
     const replica = await datacenter.start(datacenter.host(), "r1", asReplica);
@@ -118,7 +121,7 @@ describe("a read replica", () => {
     await becomes(datacenter, replica, configuration(voters, [replica]));
   });
 
-  story("is removed when it has failed, whatever min_quorum says", async (datacenter) => {
+  story("autopilot removes failed read replicas regardless of min_quorum", async (datacenter) => {
     const voters = await datacenter.found({ autopilot: { min_quorum: 5 } });
     const replicas = [await addReplica(datacenter, "r1"), await addReplica(datacenter, "r2")];
     for (const { host } of replicas) host.crash("process");
@@ -127,7 +130,7 @@ describe("a read replica", () => {
 });
 
 describe("a server's role", () => {
-  story("follows its configuration at each restart", async (datacenter) => {
+  story("a server is demoted or promoted when read_replica changes across a restart", async (datacenter) => {
     const [leader, second, third] = await datacenter.found();
     const { nodeName } = third.agent.config;
     await restart(datacenter, third, asReplica);
@@ -138,7 +141,7 @@ describe("a server's role", () => {
     await eventually(datacenter.world, async () => assert.equal(await nonVoterMeta(leader, nodeName), "false"));
   });
 
-  story("stays that of a voter while the quorum needs it, but leadership goes to another", async (datacenter) => {
+  story("a voter restarted with read_replica keeps its vote while the quorum needs it", async (datacenter) => {
     const [leader, second, third] = await datacenter.found({ autopilot: { cleanup_dead_servers: false } });
     second.host.crash("process");
     await restart(datacenter, third, asReplica);
@@ -151,7 +154,7 @@ describe("a server's role", () => {
     await becomes(datacenter, leader, configuration([leader, second], [third]));
   });
 
-  story("changes for a replica that leads, once another server can", async (datacenter) => {
+  story("a sole server restarted with read_replica leads until a voter joins, and is then demoted", async (datacenter) => {
     const first = await datacenter.start(datacenter.host(), "s1", { bootstrap: true });
     await eventually(datacenter.world, () => put(first.agent, "k", "v"));
     const replica = await restart(datacenter, first, asReplica);
@@ -162,7 +165,7 @@ describe("a server's role", () => {
     assert.equal(second.agent.cluster.isLeader(), true);
   });
 
-  story("does not follow forged tags", async (datacenter) => {
+  story("forged read_replica tags neither demote a voter nor promote a read replica", async (datacenter) => {
     const voters = await datacenter.found({ autopilot: { cleanup_dead_servers: false } });
     const [leader, second, third] = voters;
     const replica = await addReplica(datacenter);

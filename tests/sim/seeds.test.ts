@@ -4,14 +4,14 @@ import { join } from "node:path";
 import { describe, it } from "../support/harness.ts";
 import { run } from "./run.ts";
 
-describe("a simulated group", () => {
+describe("simulator regression seeds", () => {
   const pinned = readFileSync(join(process.env["TEST_ROOT"] as string, "tests/sim/seeds.txt"), "utf8")
     .split("\n")
     .filter((line) => line !== "" && !line.startsWith("#"));
   for (const line of pinned) {
     const [seed = "", ...story] = line.split(" ");
     const isSlow = story[0] === "slow:";
-    it(`seed ${seed}: ${story.join(" ")}`, async () => {
+    it(`simulator regression seed ${seed}: ${story.join(" ")}`, async () => {
       await run({ seed: Number(seed), recovery: isSlow ? "slow" : "quick" });
     });
   }

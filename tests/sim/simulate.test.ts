@@ -10,8 +10,8 @@ const from = Number(process.env["SIM_FROM"] ?? 10_000);
 const count = Number(process.env["SIM_SEEDS"] ?? 200);
 const slowCount = Math.ceil(count / 4);
 
-describe("a simulated group", () => {
-  it(`is safe and lives again, for seeds ${from} to ${from + count - 1}`, async () => {
+describe("a simulated cluster", () => {
+  it(`a simulated cluster is safe under faults and then recovers, for seeds ${from} to ${from + count - 1}`, async () => {
     let committed = 0;
     let undecided = 0;
     for (let seed = from; seed < from + count; seed++) {
@@ -23,18 +23,18 @@ describe("a simulated group", () => {
     assert.ok(committed > count * 20, `${committed} entries committed: too few to mean anything`);
   });
 
-  it(`lives again on disks and networks that stay slow, for seeds ${from} to ${from + slowCount - 1}`, async () => {
+  it(`a simulated cluster recovers on slow disks and networks, for seeds ${from} to ${from + slowCount - 1}`, async () => {
     for (let seed = from; seed < from + slowCount; seed++) await run({ seed, recovery: "slow" });
   });
 
-  it("does everything it is asked when nothing goes wrong", async () => {
+  it("a simulated cluster without faults commits its workload within 5 s of virtual time", async () => {
     for (const servers of [3, 5]) {
       const simulation = await run({ seed: servers, servers, clients: 4, operations: 60, faults: "none" });
       assert.ok(simulation.committed > 100 && simulation.virtualMillis < 5_000, `${simulation.committed} entries`);
     }
   });
 
-  it("has the same history each time, and another one for another seed", async () => {
+  it("simulate() produces the same history for the same seed, and another for another seed", async () => {
     const [one, again, other] = [
       await run({ seed: 1, story: true }),
       await run({ seed: 1, story: true }),
@@ -45,24 +45,24 @@ describe("a simulated group", () => {
     assert.notEqual(one.hash, other.hash);
   });
 
-  it("has the same history whether its story is kept or not", async () => {
+  it("simulate() produces the same history with and without tracing", async () => {
     assert.equal((await run({ seed: 3, story: true })).hash, (await run({ seed: 3 })).hash);
   });
 });
 
-describe("options out of their range", () => {
-  it("are refused by name", async () => {
+describe("simulate() option ranges", () => {
+  it("simulate() rejects an out-of-range option and names it", async () => {
     for (const options of [{ servers: 0 }, { servers: 8 }, { clients: 1.5 }, { operations: 1000 }])
       await assert.rejects(simulate({ seed: 1, ...options }), new RegExp(`"${Object.keys(options)[0]}" must be`));
   });
 
-  it("one server, and seven, are within it", async () => {
+  it("simulate() runs with one, two and seven servers", async () => {
     for (const servers of [1, 2, 7]) await run({ seed: 1, servers });
   });
 });
 
-describe("a workload of one's own", () => {
-  it("that throws is a failure, with its words", async () => {
+describe("custom simulator workloads", () => {
+  it("simulate() reports a custom workload's exception as a failure with its message", async () => {
     const { failure } = await simulate({
       seed: 1,
       faults: "none",
@@ -75,7 +75,7 @@ describe("a workload of one's own", () => {
     assert.match(failure?.message ?? "", /has had enough/);
   });
 
-  it("that does not expect to be left without an answer gives up, and that is no failure", async () => {
+  it("simulate() reports no failure when a custom workload gives up after a request without a response", async () => {
     let unanswered = 0;
     for (let seed = 1; seed <= 20; seed++) {
       const { failure } = await simulate({
@@ -93,12 +93,12 @@ describe("a workload of one's own", () => {
     assert.ok(unanswered > 0);
   });
 
-  it("that waits forever is a failure of liveness", async () => {
+  it("simulate() reports a liveness failure for a workload that never ends", async () => {
     const { failure } = await simulate({ seed: 1, faults: "none", clients: 1, workload: () => new Promise(() => {}) });
     assert.equal(failure?.kind, "liveness");
   });
 
-  it("locks, reads and sleeps; its last state is what all agree on", async () => {
+  it("simulate() returns the final state of a workload that increments a counter under a lock", async () => {
     const { failure, state } = await simulate({
       seed: 5,
       faults: "none",
@@ -117,7 +117,7 @@ describe("a workload of one's own", () => {
     assert.equal(state.get("count"), "3");
   });
 
-  it("keeps a session alive by renewing it, and loses the lock when it does not", async () => {
+  it("a simulated client keeps its lock while it renews the session, and loses it after the TTL", async () => {
     const { failure } = await simulate({
       seed: 6,
       faults: "none",

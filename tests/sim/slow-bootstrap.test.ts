@@ -20,12 +20,12 @@ interface Slowness {
 }
 
 const cases: Readonly<Record<string, Slowness>> = {
-  "syncs of 1.1 s": { syncs: [1100, 1100, 1100] },
-  "syncs of 2 s": { syncs: [2000, 2000, 2000] },
-  "syncs of 3 s": { syncs: [3000, 3000, 3000] },
-  "syncs of 10 s at the founder": { syncs: [10_000, 1, 1] },
-  "syncs of 10 s at one of the others": { syncs: [1, 10_000, 1] },
-  "a network with 600 ms there and back": { syncs: [1, 1, 1], delay: 300 },
+  "three new servers elect a leader when each fsync takes 1.1 s": { syncs: [1100, 1100, 1100] },
+  "three new servers elect a leader when each fsync takes 2 s": { syncs: [2000, 2000, 2000] },
+  "three new servers elect a leader when each fsync takes 3 s": { syncs: [3000, 3000, 3000] },
+  "three new servers elect a leader when fsync takes 10 s on the first server": { syncs: [10_000, 1, 1] },
+  "three new servers elect a leader when fsync takes 10 s on the second server": { syncs: [1, 10_000, 1] },
+  "three new servers elect a leader with a network round trip of 600 ms": { syncs: [1, 1, 1], delay: 300 },
 };
 
 /** A bootstrap takes about ten syncs, an agent's start about as many, and an election a few. */
@@ -47,7 +47,7 @@ async function findLeader(seed: number, { syncs, delay = 1 }: Slowness): Promise
   await world.run(start());
 }
 
-describe("three servers without data find a leader with", () => {
+describe("cluster bootstrap on slow disks and networks", () => {
   for (const [title, slowness] of Object.entries(cases))
     it(title, async () => {
       for (const seed of [1, 2]) await findLeader(seed, slowness);

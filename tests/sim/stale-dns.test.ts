@@ -152,17 +152,21 @@ describe("DNS at a client agent without servers", () => {
     "the cache": { dns_config: { use_cache: true } },
   };
   const cached = { dns_config: { use_cache: true, serve_stale_max_age: "2m" } };
-  scenario("ends the stale answers of use_cache at serve_stale_max_age", { client: cached }, async (cluster) => {
-    assert.equal(await cluster.ask("web.service"), fresh);
-    await cluster.killServer();
-    await sleep(cluster.world, minute);
-    assert.equal(await cluster.ask("web.service"), stale);
-    await sleep(cluster.world, 2 * minute);
-    assert.equal(await cluster.ask("web.service"), "SERVFAIL");
-  });
+  scenario(
+    "DNS without servers stops serving stale use_cache answers at serve_stale_max_age",
+    { client: cached },
+    async (cluster) => {
+      assert.equal(await cluster.ask("web.service"), fresh);
+      await cluster.killServer();
+      await sleep(cluster.world, minute);
+      assert.equal(await cluster.ask("web.service"), stale);
+      await sleep(cluster.world, 2 * minute);
+      assert.equal(await cluster.ask("web.service"), "SERVFAIL");
+    },
+  );
 
   for (const [source, client] of Object.entries(sources))
-    scenario(`marks an answer from ${source} as stale until the server is back`, { client }, async (cluster) => {
+    scenario(`DNS at a client marks an answer from ${source} as stale until the server is back`, { client }, async (cluster) => {
       assert.equal(await cluster.ask("web.service"), fresh);
       await cluster.killServer();
       await sleep(cluster.world, minute);
@@ -176,19 +180,23 @@ describe("DNS at a client agent without servers", () => {
       assert.equal(await cluster.ask("web.service"), fresh);
     });
 
-  scenario("answers other types, tags and nodes of a service that it was asked about", {}, async (cluster) => {
-    await cluster.ask("one.web.service");
-    await cluster.killServer();
-    assert.equal(await cluster.ask("two.web.service"), "10.9.0.2 stale");
-    assert.equal(await cluster.ask("_web._two.service", "SRV"), "n2.node.dc1.consul stale");
-    assert.equal(await cluster.ask("n2.node.dc1"), "10.9.0.2 stale");
-    assert.equal(await cluster.ask("web.service.dc1", "AAAA"), "stale");
-    assert.equal(await cluster.ask("three.web.service"), "NXDOMAIN stale-nxdomain");
-    assert.equal(await cluster.ask("n3.node"), "SERVFAIL");
-    assert.deepEqual((await cluster.exchange("web.service", "A", "no-edns")).packet.additionals, []);
-  });
+  scenario(
+    "DNS without servers answers for other record types, tags and nodes of a service queried earlier",
+    {},
+    async (cluster) => {
+      await cluster.ask("one.web.service");
+      await cluster.killServer();
+      assert.equal(await cluster.ask("two.web.service"), "10.9.0.2 stale");
+      assert.equal(await cluster.ask("_web._two.service", "SRV"), "n2.node.dc1.consul stale");
+      assert.equal(await cluster.ask("n2.node.dc1"), "10.9.0.2 stale");
+      assert.equal(await cluster.ask("web.service.dc1", "AAAA"), "stale");
+      assert.equal(await cluster.ask("three.web.service"), "NXDOMAIN stale-nxdomain");
+      assert.equal(await cluster.ask("n3.node"), "SERVFAIL");
+      assert.deepEqual((await cluster.exchange("web.service", "A", "no-edns")).packet.additionals, []);
+    },
+  );
 
-  scenario("keeps a marked answer within the size that the client accepts", {}, async (cluster) => {
+  scenario("DNS without servers keeps an answer with the stale EDNS option within the client's UDP size", {}, async (cluster) => {
     for (let at = 10; at < 60; at++) await cluster.write(register(`n${at}`, { id: "web", service: "web" }, `10.9.0.${at}`));
     await cluster.ask("web.service");
     await cluster.killServer();
@@ -198,16 +206,20 @@ describe("DNS at a client agent without servers", () => {
     }
   });
 
-  scenario("waits only once for servers that are silent", { client: { use_streaming_backend: false } }, async (cluster) => {
-    for (const name of ["web.service", "db.service"]) await cluster.ask(name);
-    cluster.world.network.faults.cut = (from, to) => [from, to].includes(cluster.serverHost.address);
-    const [first, second] = [await cluster.exchange("web.service"), await cluster.exchange("db.service")];
-    assert.deepEqual([first.text, second.text], [stale, "10.9.0.3 stale"]);
-    assert.ok(first.took < 1800 && second.took < 100, `${first.took} and ${second.took} ms`);
-  });
+  scenario(
+    "DNS at a client waits only once for unresponsive servers, then serves stale answers at once",
+    { client: { use_streaming_backend: false } },
+    async (cluster) => {
+      for (const name of ["web.service", "db.service"]) await cluster.ask(name);
+      cluster.world.network.faults.cut = (from, to) => [from, to].includes(cluster.serverHost.address);
+      const [first, second] = [await cluster.exchange("web.service"), await cluster.exchange("db.service")];
+      assert.deepEqual([first.text, second.text], [stale, "10.9.0.3 stale"]);
+      assert.ok(first.took < 1800 && second.took < 100, `${first.took} and ${second.took} ms`);
+    },
+  );
 
   scenario(
-    "counts the age from the end of a subscription that was idle",
+    "DNS without servers counts serve_stale_max_age from the end of an idle subscription",
     { client: { dns_config: { serve_stale_max_age: "40m" } } },
     async (cluster) => {
       await cluster.ask("web.service");
@@ -220,36 +232,48 @@ describe("DNS at a client agent without servers", () => {
     },
   );
 
-  scenario("answers for the nodes of a live view when the servers have just fallen silent", {}, async (cluster) => {
-    await cluster.ask("web.service", "SRV");
-    cluster.serverHost.pause();
-    const { text, took } = await cluster.exchange("n1.node");
-    assert.deepEqual([text, took < 1800], ["10.9.0.1 stale", true]);
-  });
+  scenario(
+    "DNS at a client answers a node query from a live service view when the server stops responding",
+    {},
+    async (cluster) => {
+      await cluster.ask("web.service", "SRV");
+      cluster.serverHost.pause();
+      const { text, took } = await cluster.exchange("n1.node");
+      assert.deepEqual([text, took < 1800], ["10.9.0.1 stale", true]);
+    },
+  );
 
   const withLists = { client: { use_streaming_backend: false } };
-  scenario("gives fresh answers after a slow query that outlasted all its state", withLists, async (cluster) => {
-    await cluster.ask("unknown.service");
-    // After a minute, the agent forgets a token for which it holds nothing.
-    await sleep(cluster.world, minute - 500);
-    cluster.serverHost.pause();
-    const slow = cluster.ask("n1.node");
-    await sleep(cluster.world, 2500);
-    cluster.serverHost.resume();
-    await slow;
-    assert.deepEqual([await cluster.ask("web.service"), await cluster.ask("web.service")], [fresh, fresh]);
-  });
+  scenario(
+    "DNS at a client gives fresh answers after a slow query during which its token's cache state expired",
+    withLists,
+    async (cluster) => {
+      await cluster.ask("unknown.service");
+      // After a minute, the agent forgets a token for which it holds nothing.
+      await sleep(cluster.world, minute - 500);
+      cluster.serverHost.pause();
+      const slow = cluster.ask("n1.node");
+      await sleep(cluster.world, 2500);
+      cluster.serverHost.resume();
+      await slow;
+      assert.deepEqual([await cluster.ask("web.service"), await cluster.ask("web.service")], [fresh, fresh]);
+    },
+  );
 
-  scenario("does not bring back the last instance with a tag from an older list", withLists, async (cluster) => {
-    await cluster.ask("web.service");
-    await cluster.write({ kind: "deregister", node: "n1", serviceId: "", checkId: "", now: 0 });
-    assert.equal(await cluster.ask("one.web.service"), "NXDOMAIN");
-    await cluster.killServer();
-    assert.equal(await cluster.ask("one.web.service"), "NXDOMAIN stale-nxdomain");
-    assert.equal(await cluster.ask("two.web.service"), "10.9.0.2 stale");
-  });
+  scenario(
+    "DNS without servers does not resurrect a tag's deregistered last instance from an older list",
+    withLists,
+    async (cluster) => {
+      await cluster.ask("web.service");
+      await cluster.write({ kind: "deregister", node: "n1", serviceId: "", checkId: "", now: 0 });
+      assert.equal(await cluster.ask("one.web.service"), "NXDOMAIN");
+      await cluster.killServer();
+      assert.equal(await cluster.ask("one.web.service"), "NXDOMAIN stale-nxdomain");
+      assert.equal(await cluster.ask("two.web.service"), "10.9.0.2 stale");
+    },
+  );
 
-  scenario("keeps its views during a flood of unknown names", {}, async (cluster) => {
+  scenario("DNS without servers keeps its stale answers during a flood of unknown names", {}, async (cluster) => {
     await cluster.ask("web.service");
     await cluster.killServer();
     for (let batch = 0; batch < 10; batch++)
@@ -257,7 +281,7 @@ describe("DNS at a client agent without servers", () => {
     assert.equal(await cluster.ask("web.service"), stale);
   });
 
-  scenario("does not bring back a service whose last instance was removed", {}, async (cluster) => {
+  scenario("DNS without servers does not resurrect a service whose last instance was deregistered", {}, async (cluster) => {
     await cluster.ask("db.service");
     await sleep(cluster.world, 10 * minute);
     await cluster.write({ kind: "deregister", node: "n3", serviceId: "", checkId: "", now: 0 });
@@ -266,7 +290,7 @@ describe("DNS at a client agent without servers", () => {
     assert.equal(await cluster.ask("db.service"), "SERVFAIL");
   });
 
-  scenario("leaves out nodes that gossip considers failed, unless that leaves none", {}, async (cluster) => {
+  scenario("DNS without servers omits nodes that gossip marks as failed, unless none would remain", {}, async (cluster) => {
     const hosts = ["a", "b"].map((name) => cluster.world.host(name));
     for (const host of hosts) await cluster.startClient(host, { services: [{ name: "api" }] });
     await sleep(cluster.world, 30_000);
@@ -288,15 +312,19 @@ describe("DNS at a client agent without servers", () => {
   });
 
   const withOwnInstance = { services: [{ name: "web", check: { ttl: "1h", status: "passing" } }] };
-  scenario("leaves out its own instance whose check has failed", { client: withOwnInstance }, async (cluster) => {
-    await sleep(cluster.world, 30_000);
-    const all = await cluster.ask("web.service");
-    await cluster.killServer();
-    assert.deepEqual([all.split(" ").length, await cluster.ask("web.service")], [3, `${all} stale`]);
-    await cluster.client.local.updateTtl("service:web", "critical", "");
-    await sleep(cluster.world, 1000);
-    assert.equal(await cluster.ask("web.service"), stale);
-  });
+  scenario(
+    "DNS without servers omits the agent's own instance when its check turns critical",
+    { client: withOwnInstance },
+    async (cluster) => {
+      await sleep(cluster.world, 30_000);
+      const all = await cluster.ask("web.service");
+      await cluster.killServer();
+      assert.deepEqual([all.split(" ").length, await cluster.ask("web.service")], [3, `${all} stale`]);
+      await cluster.client.local.updateTtl("service:web", "critical", "");
+      await sleep(cluster.world, 1000);
+      assert.equal(await cluster.ask("web.service"), stale);
+    },
+  );
 
   for (const limit of [
     { serve_stale_max_age: "0s" },
@@ -304,23 +332,31 @@ describe("DNS at a client agent without servers", () => {
     { max_stale: "20s" },
     { allow_stale: false },
   ])
-    scenario(`gives no answer beyond ${JSON.stringify(limit)}`, { client: { dns_config: limit } }, async (cluster) => {
-      await cluster.ask("web.service");
+    scenario(
+      `DNS without servers returns SERVFAIL beyond the staleness allowed by ${JSON.stringify(limit)}`,
+      { client: { dns_config: limit } },
+      async (cluster) => {
+        await cluster.ask("web.service");
+        await cluster.killServer();
+        assert.equal(await cluster.ask("web.service"), Object.values(limit)[0] === "20s" ? stale : "SERVFAIL");
+        await sleep(cluster.world, 20_000);
+        assert.equal(await cluster.ask("web.service"), "SERVFAIL");
+      },
+    );
+
+  scenario(
+    "DNS without servers serves stale answers for a service of another datacenter and its nodes",
+    federated,
+    async (cluster) => {
+      await cluster.startRemoteServer();
+      assert.equal(await cluster.ask("web.service.dc2", "SRV"), "r1.node.dc2.consul");
       await cluster.killServer();
-      assert.equal(await cluster.ask("web.service"), Object.values(limit)[0] === "20s" ? stale : "SERVFAIL");
-      await sleep(cluster.world, 20_000);
-      assert.equal(await cluster.ask("web.service"), "SERVFAIL");
-    });
+      for (const name of ["web.service.dc2", "r1.node.dc2"]) assert.equal(await cluster.ask(name), "10.8.0.1 stale");
+      for (const name of ["web.service", "r1.node"]) assert.equal(await cluster.ask(name), "SERVFAIL");
+    },
+  );
 
-  scenario("answers for a service of another datacenter, and for its nodes", federated, async (cluster) => {
-    await cluster.startRemoteServer();
-    assert.equal(await cluster.ask("web.service.dc2", "SRV"), "r1.node.dc2.consul");
-    await cluster.killServer();
-    for (const name of ["web.service.dc2", "r1.node.dc2"]) assert.equal(await cluster.ask(name), "10.8.0.1 stale");
-    for (const name of ["web.service", "r1.node"]) assert.equal(await cluster.ask(name), "SERVFAIL");
-  });
-
-  scenario("answers for instances whose address is a host name", {}, async (cluster) => {
+  scenario("DNS without servers serves stale answers for instances whose address is a host name", {}, async (cluster) => {
     const hosts = { outside: "db.example.com", inside: "db.service.consul", unknown: "n2.node.consul" };
     for (const [service, host] of Object.entries(hosts)) {
       await cluster.write(register(service, { id: service, service }, host));
@@ -332,7 +368,7 @@ describe("DNS at a client agent without servers", () => {
     assert.equal(await cluster.ask("unknown.service"), "n2.node.consul stale");
   });
 
-  scenario("does not make other reads stale", {}, async (cluster) => {
+  scenario("a client's stale DNS data is not used for health reads outside DNS", {}, async (cluster) => {
     await cluster.ask("web.service");
     await cluster.killServer();
     assert.equal(await cluster.ask("web.service"), stale);
@@ -344,7 +380,7 @@ describe("DNS at a client agent without servers", () => {
 });
 
 describe("DNS at a client agent whose servers cannot reach another datacenter", () => {
-  scenario("gives stale answers for that datacenter until it is back", federated, async (cluster) => {
+  scenario("DNS at a client serves stale answers for an unreachable datacenter until it is back", federated, async (cluster) => {
     const remote = await cluster.startRemoteServer();
     await cluster.ask("web.service.dc2");
     remote.pause();
@@ -359,7 +395,7 @@ describe("DNS at a client agent whose servers cannot reach another datacenter", 
   });
 
   const withLists = { ...federated, client: { use_streaming_backend: false } };
-  scenario("gives fresh answers for its own datacenter", withLists, async (cluster) => {
+  scenario("DNS at a client gives fresh local answers while another datacenter is unreachable", withLists, async (cluster) => {
     const remote = await cluster.startRemoteServer();
     await cluster.ask("web.service");
     remote.pause();
@@ -374,7 +410,7 @@ describe("DNS at a client agent whose servers cannot reach another datacenter", 
 });
 
 describe("a stale DNS answer under ACLs", () => {
-  scenario("outlasts the token's TTL", { token: {} }, async (cluster) => {
+  scenario("stale DNS answers continue beyond the ACL token's cache TTL", { token: {} }, async (cluster) => {
     await cluster.ask("web.service");
     await sleep(cluster.world, 10 * minute);
     await cluster.killServer();
@@ -385,9 +421,12 @@ describe("a stale DNS answer under ACLs", () => {
   const denying = { acl: { enabled: true, down_policy: "deny", tokens: { dns: secret } } };
   const withoutAcls = { acl: { tokens: { dns: secret } } };
   const endings = {
-    "ends with the token's TTL under down_policy = deny": { token: {}, client: denying },
-    "ends when the token expires": { token: { lifetime: minute } },
-    "ends when the token expires, also at a client without ACLs": { token: { lifetime: minute }, client: withoutAcls },
+    "stale DNS answers end at the ACL token's cache TTL under down_policy = deny": { token: {}, client: denying },
+    "stale DNS answers end when the ACL token expires": { token: { lifetime: minute } },
+    "stale DNS answers end when the ACL token expires, also at a client with ACLs disabled": {
+      token: { lifetime: minute },
+      client: withoutAcls,
+    },
   };
   for (const [name, setup] of Object.entries(endings))
     scenario(name, setup, async (cluster) => {
@@ -405,7 +444,7 @@ describe("a stale DNS answer under ACLs", () => {
       ["a live", 1000, 0],
       ["an idle", 10 * minute, minute],
     ] as const)
-      scenario(`is not given from ${view} view if the token ${what}`, { token: {} }, async (cluster) => {
+      scenario(`DNS serves no stale answer from ${view} view if the ACL token ${what}`, { token: {} }, async (cluster) => {
         assert.equal(await cluster.ask("web.service"), fresh);
         await sleep(cluster.world, idle);
         await revoke(cluster);
@@ -414,21 +453,29 @@ describe("a stale DNS answer under ACLs", () => {
         assert.equal(await cluster.ask("web.service"), "SERVFAIL");
       });
 
-  scenario("is not given after a server has hidden the service from a query with a tag", { token: {} }, async (cluster) => {
-    await cluster.ask("one.web.service");
-    await sleep(cluster.world, 10 * minute + 5000);
-    await cluster.allow("db");
-    assert.equal(await cluster.ask("one.web.service"), "NXDOMAIN");
-    await cluster.killServer();
-    assert.deepEqual([await cluster.ask("one.web.service"), await cluster.ask("web.service")], ["SERVFAIL", "SERVFAIL"]);
-  });
+  scenario(
+    "DNS serves no stale answer after ACLs filtered the service out of a query with a tag",
+    { token: {} },
+    async (cluster) => {
+      await cluster.ask("one.web.service");
+      await sleep(cluster.world, 10 * minute + 5000);
+      await cluster.allow("db");
+      assert.equal(await cluster.ask("one.web.service"), "NXDOMAIN");
+      await cluster.killServer();
+      assert.deepEqual([await cluster.ask("one.web.service"), await cluster.ask("web.service")], ["SERVFAIL", "SERVFAIL"]);
+    },
+  );
 
-  scenario("is not given after a server has denied the token for another name", { token: {} }, async (cluster) => {
-    await cluster.ask("web.service");
-    await sleep(cluster.world, 10 * minute + 5000);
-    await deleteToken(cluster);
-    assert.equal(await cluster.ask("n1.node"), "SERVFAIL");
-    await cluster.killServer();
-    assert.equal(await cluster.ask("web.service"), "SERVFAIL");
-  });
+  scenario(
+    "DNS serves no stale answer after a server rejected the ACL token in a query for another name",
+    { token: {} },
+    async (cluster) => {
+      await cluster.ask("web.service");
+      await sleep(cluster.world, 10 * minute + 5000);
+      await deleteToken(cluster);
+      assert.equal(await cluster.ask("n1.node"), "SERVFAIL");
+      await cluster.killServer();
+      assert.equal(await cluster.ask("web.service"), "SERVFAIL");
+    },
+  );
 });

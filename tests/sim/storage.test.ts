@@ -58,13 +58,13 @@ async function afterPowerFailure(seed: number, hurt: (storage: Storage, files: S
 }
 
 describe("a simulated disk that loses its power", () => {
-  it("has what was synced, and of the last write all or nothing", async () => {
+  it("the WAL on a simulated disk keeps synced entries, and all or none of a pending write, on power loss", async () => {
     const found = new Set<string>();
     for (let seed = 1; seed <= 60; seed++) found.add(await afterPowerFailure(seed));
     assert.deepEqual([...found].sort(), ["1 2 3", "1 2 3 4"]);
   });
 
-  it("whose log has a turned bit says so", async () => {
+  it("the WAL on a simulated disk reports a flipped bit as wal-corrupt or loses no synced entry", async () => {
     for (let seed = 1; seed <= 40; seed++) {
       const found = await afterPowerFailure(seed, (_, files) => files.rot("log"));
       // The padding at the end of a record and the zeros after the last one may have any content.
@@ -78,7 +78,7 @@ describe("a file on a simulated disk", () => {
   const write = (files: SimFiles, at: number, text: string): void =>
     files.perform({ kind: "write", name, at, bytes: utf8(text) });
 
-  it("without a sync may be torn anywhere, in any order", () => {
+  it("a simulated disk can tear and reorder unsynced writes on power loss", () => {
     const found = new Set<string>();
     for (let seed = 1; seed <= 200; seed++) {
       const files = new SimFiles(createRandom(seedOf(seed)));
@@ -93,7 +93,7 @@ describe("a file on a simulated disk", () => {
     for (const expected of ["0", "1", "12", "01", "10", "02"]) assert.ok(found.has(expected), `${expected} of ${[...found]}`);
   });
 
-  it("without its directory's sync may be gone", () => {
+  it("a simulated disk can lose a file on power loss if its directory was not synced", () => {
     const files = new SimFiles(createRandom(seedOf(1)));
     files.perform({ kind: "create", name, bytes: utf8("x") });
     files.perform({ kind: "sync", name });
@@ -101,7 +101,7 @@ describe("a file on a simulated disk", () => {
     assert.deepEqual(files.list(), []);
   });
 
-  it("does not grow when the disk is full", () => {
+  it("a full simulated disk allows overwrites but rejects growing a file", () => {
     const files = new SimFiles(createRandom(seedOf(1)));
     files.perform({ kind: "create", name, bytes: utf8("1234") });
     files.full = true;
@@ -109,7 +109,7 @@ describe("a file on a simulated disk", () => {
     assert.throws(() => write(files, 4, "9"), { code: "storage-failed" });
   });
 
-  it("written elsewhere or not at all is noticed only behind it", () => {
+  it("a simulated disk can lose or misdirect one synced write while keeping the next", () => {
     for (const how of ["lost", "misdirected"] as const) {
       const files = new SimFiles(createRandom(seedOf(3)));
       files.perform({ kind: "create", name, bytes: utf8("header--".repeat(8)) });

@@ -5,7 +5,7 @@ import type { huntTimeouts } from "./timeout-swarm.ts";
 
 const seeds = 20;
 
-found("an error planted in how time is measured is found", timeoutMutations, seeds, async (mutation) => {
+found("mutation tests of timeouts", timeoutMutations, seeds, async (mutation) => {
   const module = (await load(mutation, "tests/sim/timeout-swarm.ts", directory)) as {
     readonly huntTimeouts: typeof huntTimeouts;
   };

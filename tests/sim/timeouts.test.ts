@@ -4,6 +4,8 @@ import { runTimeoutSwarm } from "./timeout-swarm.ts";
 
 const seeds = Number(process.env["TIMEOUT_SEEDS"] ?? 4);
 
-describe("under repeated pauses and steps of the wall clock", () => {
-  for (let seed = 1; seed <= seeds; seed++) it(`each timeout ends within its bounds: seed ${seed}`, () => runTimeoutSwarm(seed));
+describe("timeouts under process pauses and wall clock jumps", () => {
+  for (let seed = 1; seed <= seeds; seed++)
+    it(`agent timeouts keep their documented bounds under pauses and wall clock jumps: seed ${seed}`, () =>
+      runTimeoutSwarm(seed));
 });

@@ -5,7 +5,7 @@ import type { huntViews } from "./view-swarm.ts";
 
 const seeds = 40;
 
-found("an error planted in a client agent's views is found", viewMutations, seeds, async (mutation) => {
+found("mutation tests of a client agent's materialized views", viewMutations, seeds, async (mutation) => {
   const module = (await load(mutation, "tests/sim/view-swarm.ts", directory)) as { readonly huntViews: typeof huntViews };
   return module.huntViews(seeds);
 });

@@ -6,14 +6,14 @@ import { runViewSwarm, ViewCluster } from "./view-swarm.ts";
 
 const seeds = Number(process.env["VIEW_SEEDS"] ?? 3);
 
-describe("across lost streams, failovers, restores and changes of ACLs", () => {
+describe("materialized views under faults", () => {
   for (let seed = 1; seed <= seeds; seed++)
-    it(`a client agent's view equals the catalog: seed ${seed}`, async () => {
+    it(`a client's materialized view matches the catalog across failovers, restores and ACL changes: seed ${seed}`, async () => {
       assert.ok((await runViewSwarm(seed)) > 20, "answers come from the view");
     });
 });
 
-it("a watcher leaves a server that is cut off as soon as gossip has noticed", async () => {
+it("a client's blocking health query fails over from a partitioned server once gossip detects it", async () => {
   const cluster = new ViewCluster(3);
   const { world, hosts } = cluster;
   const run = async (): Promise<void> => {

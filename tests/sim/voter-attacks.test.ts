@@ -89,8 +89,8 @@ function groupBecomes({ world }: Datacenter, machines: readonly Machine[]): Prom
   return eventually(world, async () => assert.deepEqual(await groupOf(machines[0] as Machine), addresses));
 }
 
-describe("a holder of the gossip key", () => {
-  simulated("cannot remove a voter while the leader connects to it again", async (datacenter) => {
+describe("an attacker with the gossip key", () => {
+  simulated("forged gossip cannot remove a voter while the leader is reconnecting to it", async (datacenter) => {
     const servers = await datacenter.found(settings);
     const [leader, second] = servers;
     intercept(leader.host, async (_to, connect) => {
@@ -105,7 +105,7 @@ describe("a holder of the gossip key", () => {
     await groupBecomes(datacenter, servers);
   });
 
-  simulated("cannot make the leader begin a removal that needs a lost voter", async (datacenter) => {
+  simulated("forged gossip cannot make the leader start a removal whose quorum needs a dead voter", async (datacenter) => {
     const [leader, second, third] = await datacenter.found(settings);
     const forger = await forgerFor(datacenter, [leader]);
     const [restarted, lost] = [second.agent.cluster.self(), third.agent.cluster.self()];
@@ -120,7 +120,7 @@ describe("a holder of the gossip key", () => {
     await eventually(datacenter.world, () => put(leader.agent, "k", "v"));
   });
 
-  simulated("cannot make the leader remove a leaving voter by keeping a lost one alive", async (datacenter) => {
+  simulated("forged gossip that keeps a dead voter alive cannot make the leader remove a leaving voter", async (datacenter) => {
     const [leader, second, third] = await datacenter.found(settings);
     const forger = await forgerFor(datacenter, [leader, second]);
     const lost = third.agent.cluster.self();
@@ -135,29 +135,32 @@ describe("a holder of the gossip key", () => {
     await eventually(datacenter.world, () => put(leader.agent, "k", "v"));
   });
 
-  simulated("cannot make a server open a connection for each server that it invents", async (datacenter) => {
-    const servers = await datacenter.found(settings);
-    const [leader] = servers;
-    const trap = datacenter.host();
-    let [open, openMax] = [0, 0];
-    await trap.runtime.streams.listen({ host: "0.0.0.0", port: 8300 }, async (stream) => {
-      if (stream.remote.host !== leader.host.address) return;
-      openMax = Math.max(openMax, ++open);
-      while ((await stream.read().catch(() => undefined)) !== undefined);
-      open--;
-    });
-    const forger = await forgerFor(datacenter, servers);
-    const { tags } = leader.agent.cluster.self();
-    let serial = 0;
-    await repeat(datacenter, { times: 100, pause: 5 }, () =>
-      forger.alive({ name: `f${++serial}`, address: trap.address, tags: { ...tags, id: `invented-${serial}` } }),
-    );
-    const { host } = await datacenter.start(datacenter.host(), "s4", { ...settings, retry_join: [leader.host.address] });
-    await eventually(datacenter.world, async () => assert.ok((await groupOf(leader)).includes(host.address)));
-    assert.ok(openMax <= 32, `${openMax} connections`);
-  });
+  simulated(
+    "forged gossip about 100 fake servers opens at most 32 leader connections and blocks no real join",
+    async (datacenter) => {
+      const servers = await datacenter.found(settings);
+      const [leader] = servers;
+      const trap = datacenter.host();
+      let [open, openMax] = [0, 0];
+      await trap.runtime.streams.listen({ host: "0.0.0.0", port: 8300 }, async (stream) => {
+        if (stream.remote.host !== leader.host.address) return;
+        openMax = Math.max(openMax, ++open);
+        while ((await stream.read().catch(() => undefined)) !== undefined);
+        open--;
+      });
+      const forger = await forgerFor(datacenter, servers);
+      const { tags } = leader.agent.cluster.self();
+      let serial = 0;
+      await repeat(datacenter, { times: 100, pause: 5 }, () =>
+        forger.alive({ name: `f${++serial}`, address: trap.address, tags: { ...tags, id: `invented-${serial}` } }),
+      );
+      const { host } = await datacenter.start(datacenter.host(), "s4", { ...settings, retry_join: [leader.host.address] });
+      await eventually(datacenter.world, async () => assert.ok((await groupOf(leader)).includes(host.address)));
+      assert.ok(openMax <= 32, `${openMax} connections`);
+    },
+  );
 
-  simulated("cannot move a voter to a relay, and blocks no move by naming relays", async (datacenter) => {
+  simulated("forged gossip cannot move a voter to a relay's address or block its real move", async (datacenter) => {
     const [leader, second, third] = await datacenter.found(settings);
     const forger = await forgerFor(datacenter, [leader, second]);
     const { tags } = third.agent.cluster.self();
@@ -171,22 +174,25 @@ describe("a holder of the gossip key", () => {
     await groupBecomes(datacenter, [leader, second, await datacenter.start(host, third.agent.config.nodeName, settings)]);
   });
 
-  simulated("that has a voter's old address and its name does not stay in the path to that voter", async (datacenter) => {
-    const [leader, second, third] = await datacenter.found(settings);
-    const forger = await forgerFor(datacenter, [leader, second]);
-    const old = third.agent.cluster.self();
-    third.host.crash("process");
-    const host = datacenter.host(third.host);
-    third.host.restart();
-    await relay(third.host, host);
-    const moved = await datacenter.start(host, old.name, settings);
-    await repeat(datacenter, { times: 600, pause: 100 }, () => forger.alive(old));
-    assert.deepEqual(await groupOf(leader), [leader, second, moved].map(({ host }) => host.address).sort());
-  });
+  simulated(
+    "an attacker with a voter's old address and name cannot stay in the Raft configuration as a relay",
+    async (datacenter) => {
+      const [leader, second, third] = await datacenter.found(settings);
+      const forger = await forgerFor(datacenter, [leader, second]);
+      const old = third.agent.cluster.self();
+      third.host.crash("process");
+      const host = datacenter.host(third.host);
+      third.host.restart();
+      await relay(third.host, host);
+      const moved = await datacenter.start(host, old.name, settings);
+      await repeat(datacenter, { times: 600, pause: 100 }, () => forger.alive(old));
+      assert.deepEqual(await groupOf(leader), [leader, second, moved].map(({ host }) => host.address).sort());
+    },
+  );
 });
 
-describe("somebody who resets connections", () => {
-  simulated("cannot make the vote of an old copy count", async (datacenter) => {
+describe("an attacker who resets connections", () => {
+  simulated("an attacker who resets connections cannot make the vote of an outdated server copy count", async (datacenter) => {
     const { world } = datacenter;
     const [leader, behind, third] = await datacenter.found(settings);
     const copy = datacenter.host(third.host);

@@ -33,7 +33,7 @@ const get = (agent: JSHandle<AgentHandle>, path: string) =>
 describe("an agent in a browser", () => {
   after(closeBrowser);
 
-  it("has ports that keep their contracts", needsChromium, () =>
+  it("the web runtime passes the port contract tests in Chromium", needsChromium, () =>
     inProfile(async (openTab) => {
       const page = await openTab();
       const body = await bundleForWeb("tests/targets/browser/in-page.ts");
@@ -42,7 +42,7 @@ describe("an agent in a browser", () => {
     }),
   );
 
-  it("runs in memory, also where a request has no stream", needsChromium, () =>
+  it("an in-memory agent in Chromium works without Request.body and creates no IndexedDB database", needsChromium, () =>
     inProfile(async (openTab) => {
       const page = await openTab();
       await page.evaluate("delete Request.prototype.body");
@@ -53,7 +53,7 @@ describe("an agent in a browser", () => {
     }),
   );
 
-  it("keeps a second tab out, which finds every write once the first is gone", needsChromium, () =>
+  it("an agent on IndexedDB locks out a second tab, which sees every write after the first tab closes", needsChromium, () =>
     inProfile(async (openTab) => {
       const [first, second] = [await openTab(), await openTab()];
       const begun = performance.now();
@@ -74,7 +74,7 @@ describe("an agent in a browser", () => {
     }),
   );
 
-  it("takes no write after the user has cleared the site's data", needsChromium, () =>
+  it("an agent on IndexedDB rejects writes after the site's data is cleared", needsChromium, () =>
     inProfile(async (openTab) => {
       const page = await openTab();
       const agent = await startKept(page);

@@ -42,13 +42,13 @@ function granting(renew: Script): Script {
 }
 
 describe("the built client", () => {
-  it("is under 5 KB gzipped", () => {
+  it("proconsul/client is under 5 KB gzipped", () => {
     const { length } = gzipSync(built);
     console.log(`MEASURED: proconsul/client has ${built.length} bytes, ${length} gzipped`);
     assert.ok(length < 5000, `${length} bytes`);
   });
 
-  it("sends the present token, and that of the environment only to the agent of the environment", async () => {
+  it("proconsul/client gets its token per request and sends CONSUL_HTTP_TOKEN only to CONSUL_HTTP_ADDR", async () => {
     const seen: string[] = [];
     const script: Script = ({ origin }, { headers }) =>
       answer(seen.push(`${origin} ${new Headers(headers).get("X-Consul-Token")}`));
@@ -61,19 +61,19 @@ describe("the built client", () => {
     assert.deepEqual(seen, ["https://home secret", "http://other null", "http://a t2", "http://a t3"]);
   });
 
-  it("outlives a source of tokens that hangs, and then fails", async () => {
+  it("client.watch retries when the token callback hangs or fails", async () => {
     const tokens = [() => silence, () => Promise.reject(new Error("sealed")), () => "good"];
     const { consul, pass } = stage(() => answer("state"), { token: () => tokens.shift()!() });
     const [{ value }] = await Promise.all([consul.watch("/").next(), pass(11_000)]);
     assert.equal(value, "state");
   });
 
-  it("refuses a malformed token without quoting it", async () => {
+  it("proconsul/client rejects a malformed token without quoting it", async () => {
     const { consul } = stage((_, { headers }) => new Response("", { headers: headers! }), { token: "secret\n# comment" });
     await assert.rejects(consul.request("/"), { code: "invalid", message: /^(?!.*secret)/s });
   });
 
-  it("sends a write once, to an agent that has a leader", async () => {
+  it("proconsul/client sends a write only once, to an agent that has a leader", async () => {
     const written: string[] = [];
     const script: Script = ({ host }, { method }) => {
       if (method === "GET") return answer(host === "a" ? "" : "leader");
@@ -88,8 +88,8 @@ describe("the built client", () => {
   });
 });
 
-describe("a watch of the client", () => {
-  it("follows Consul's rules for indexes, and yields no state twice", async () => {
+describe("client.watch", () => {
+  it("client.watch follows Consul's rules for blocking query indexes and yields no duplicate results", async () => {
     const steps = [
       ["a null", answer("one", 0)],
       ["a 1", answer("one", 9)],
@@ -118,7 +118,7 @@ describe("a watch of the client", () => {
     ["fails", () => status(500), 11],
     ["never blocks", () => answer(0), 201],
   ] as const)
-    it(`spares an agent that ${agent}, and ends with its signal`, async () => {
+    it(`client.watch rate-limits queries to an agent that ${agent}, and ends when aborted`, async () => {
       let queries = 0;
       const { consul, clock, pass } = stage(() => (++queries > queriesMax ? status(400) : reply()));
       const cancel = new AbortController();
@@ -128,8 +128,8 @@ describe("a watch of the client", () => {
     });
 });
 
-describe("a lock of the client", () => {
-  it("is held for many TTLs through the one of three agents that still answers", async () => {
+describe("client.lock", () => {
+  it("client.lock is held for many TTLs when only one of three agents responds to renewals", async () => {
     const { consul, clock, pass } = stage(
       granting(({ host }) => (host === "c" ? answer([]) : silence)),
       { address: ["a", "b", "c"] },
@@ -138,7 +138,7 @@ describe("a lock of the client", () => {
     assert.equal(clock.pending, 0);
   });
 
-  it("counts its lease from the sending of a renewal, not from the answer", async () => {
+  it("client.lock counts its lease from when a renewal is sent, not from the response", async () => {
     const slowly = () => new Promise<Response>((resolve) => clock.after(2000, () => resolve(answer([]))));
     const { consul, clock, pass } = stage(granting((): Promise<Response> => (clock.monotonic() === 3000 ? slowly() : silence)));
     let lostAt = 0;
@@ -150,7 +150,7 @@ describe("a lock of the client", () => {
     assert.equal(lostAt, 3000 + 12_000);
   });
 
-  it("refuses a key that holds data, but not the value that a lost holder has left", async () => {
+  it("client.lock rejects a key that holds data, unless a previous lock holder left it", async () => {
     const lockOver = (Flags: number) => {
       const before = [answer([{ Value: btoa("data"), Flags }])];
       const agent = granting(() => silence);
@@ -160,7 +160,7 @@ describe("a lock of the client", () => {
     assert.equal(await lockOver(Number(0x2ddccbc058a50c18n)), "held");
   });
 
-  it("is lost at the first renewal that is refused", async () => {
+  it("client.lock reports the lock as lost when a session renewal returns 404", async () => {
     const { consul, pass } = stage(granting(() => status(404)));
     await assert.rejects(
       consul.lock("k", () => pass(3000)),
@@ -168,7 +168,7 @@ describe("a lock of the client", () => {
     );
   });
 
-  it("is lost if the work has blocked the timers beyond the lease", async () => {
+  it("client.lock reports the lock as lost if the callback blocks the event loop beyond the lease", async () => {
     const { consul, standstill } = stage(granting(() => answer([])));
     await assert.rejects(
       consul.lock("k", () => (standstill.millis = 12_000)),
@@ -176,7 +176,7 @@ describe("a lock of the client", () => {
     );
   });
 
-  it("goes on waiting with a new session when the first has ended", async () => {
+  it("client.lock keeps waiting with a new session when its first session is invalidated", async () => {
     const sessions = ["ended", "mine"];
     const agent = granting(() => status(404));
     const { consul, pass } = stage((url, init) =>
@@ -187,8 +187,8 @@ describe("a lock of the client", () => {
   });
 });
 
-describe("a registration of the client", () => {
-  it("reports its removal only when that has succeeded, and removes once", async () => {
+describe("client.register", () => {
+  it("deregister() of client.register rejects on failure, can be retried, and is a no-op after success", async () => {
     const answers = [answer(null), status(500), answer(null)];
     const { deregister } = await stage(() => answers.shift() ?? status(400)).consul.register({ name: "web" });
     await Promise.all([assert.rejects(deregister), assert.rejects(deregister)]);
@@ -197,7 +197,7 @@ describe("a registration of the client", () => {
     assert.equal(answers.length, 0);
   });
 
-  it("stays with the agent whose address it has, and is not brought back by a late request", async () => {
+  it("client.register stays with one agent and deregisters only after a pending re-registration", async () => {
     const arrived: string[] = [];
     const script: Script = async ({ host, pathname }) => {
       const act = pathname.split("/")[4];

@@ -25,7 +25,7 @@ const config :Workerd.Config = (services = [
     modules = [(name = "worker", esModule = embed "worker.js"), (name = "suite", esModule = embed "suite.js")]))]);`;
 
 describe("proconsul/client in workerd", () => {
-  it("passes the suite", async () => {
+  it("proconsul/client passes its test suite in workerd", async () => {
     await using agent = await createAgent({ config: suiteConfig });
     const cwd = temporaryFolder();
     const worker = `import { caseNames, runCase } from "suite";
@@ -52,7 +52,7 @@ describe("proconsul/client in Chromium", needsChromium, () => {
   for (const name of caseNames)
     it(name, () => page.evaluate<void>(`${imported(suite)}.then(({ runCase }) => runCase("${name}", location.origin))`));
 
-  it("watches an agent of another origin that has the guide's configuration", async () => {
+  it("proconsul/client in Chromium watches a cross-origin agent configured as in the client guide", async () => {
     const listing = /```json\n(.*?)```/s.exec(read("docs/guides/client.md"))![1]!;
     await using other = await createAgent({ config: JSON.parse(listing.replace("https://app.example.com", agent.url!)) });
     const client = `createClient({ address: "${other.url}", timeout: ${waitLimit}, onError(error) { throw error; } })`;

@@ -22,7 +22,7 @@ const compose = load(readFileSync(join(root, "examples/compose/compose.yaml"), "
 };
 
 describe("the compose file", { skip: missingForContainers() }, () => {
-  it("forms a cluster that serves its client, and keeps its data in the volumes", async (test) => {
+  it("the example compose.yaml forms a three-server cluster and keeps its data across a restart", async (test) => {
     const services = Object.entries(compose.services);
     const { machines } = await Network.create(services.length);
     const hosts = Object.fromEntries(services.map(([name], at) => [name, (machines[at] as Machine).address]));

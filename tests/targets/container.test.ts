@@ -30,7 +30,7 @@ describe("the container's entry point", { skip: missingForContainers() }, () => 
     machine = (await Network.create(1)).machines[0] as Machine;
   });
 
-  it("starts a dev agent that others can reach if there is no command, and not as root", async (test) => {
+  it("docker-entrypoint.sh starts a reachable dev agent as a non-root user by default", async (test) => {
     const container = await Container.run(test, { machine, command: [] });
     assert.equal((await self(container)).DebugConfig.DevMode, true);
     assert.deepEqual(container.status("Uid"), ["100", "100", "100", "100"]);
@@ -38,7 +38,7 @@ describe("the container's entry point", { skip: missingForContainers() }, () => 
   });
 
   for (const words of [["agent"], ["consul", "agent"]])
-    it(`gives \`${words.join(" ")}\` both volumes and CONSUL_LOCAL_CONFIG`, async (test) => {
+    it(`docker-entrypoint.sh gives \`${words.join(" ")}\` the data and config volumes and CONSUL_LOCAL_CONFIG`, async (test) => {
       const [data, config] = [
         folderWith({ foreign: "", "raft.tar.gz": "", "proconsul.env": "", "acl-tokens.json": "{}" }),
         folderWith({ "web.hcl": 'service { name = "web" }' }),
@@ -57,14 +57,14 @@ describe("the container's entry point", { skip: missingForContainers() }, () => 
       assert.equal(statSync(join(config, "local.json")).mode & 0o777, 0o600);
     });
 
-  it("adds no folder to a `consul agent` that names its configuration", async (test) => {
+  it("docker-entrypoint.sh adds no default directories to `consul agent -config-file`", async (test) => {
     const config = folderWith({ "mine.hcl": 'data_dir = "/consul/data/mine"', "other.hcl": "not for this agent" });
     const command = ["consul", "agent", "-client=0.0.0.0", "-config-file", "/consul/config/mine.hcl"];
     const container = await Container.run(test, { machine, command, volumes: [`${config}:/consul/config`] });
     assert.equal((await self(container)).DebugConfig.DataDir, "/consul/data/mine");
   });
 
-  it("lets the flags of the command win, and accepts a read-only folder that is named twice", async (test) => {
+  it("docker-entrypoint.sh lets -data-dir override its default and accepts a repeated read-only -config-dir", async (test) => {
     const config = folderWith({ "web.hcl": 'service { name = "web" check { ttl = "1m" } }' });
     chmodSync(config, 0o755);
     const command = ["agent", "-client=0.0.0.0", "-data-dir=/consul/other", "-config-dir=/consul/config"];
@@ -73,13 +73,13 @@ describe("the container's entry point", { skip: missingForContainers() }, () => 
     assert.deepEqual(Object.keys((await container.json("/v1/agent/checks")) as object), ["service:web"]);
   });
 
-  it("binds to the addresses of the named interfaces", async (test) => {
+  it("docker-entrypoint.sh binds to CONSUL_BIND_INTERFACE and CONSUL_CLIENT_INTERFACE", async (test) => {
     const environment = { CONSUL_BIND_INTERFACE: "lo", CONSUL_CLIENT_INTERFACE: "eth0" };
     const { DebugConfig } = await self(await Container.run(test, { machine, command: ["agent"], environment }));
     assert.deepEqual([DebugConfig.BindAddr, DebugConfig.HTTPAddrs], ["127.0.0.1", [`tcp://${machine.address}:8500`]]);
   });
 
-  it("adds the flags in CONSUL_BIND and CONSUL_CLIENT, which win over interfaces and lose to the command", async (test) => {
+  it("docker-entrypoint.sh ranks CONSUL_BIND and CONSUL_CLIENT above *_INTERFACE and below command flags", async (test) => {
     const environment = {
       CONSUL_BIND: "-bind 127.0.0.2 -datacenter=east",
       CONSUL_CLIENT: `-client=${machine.address}`,
@@ -95,7 +95,7 @@ describe("the container's entry point", { skip: missingForContainers() }, () => 
     );
   });
 
-  it("passes the health checks of public compose files, which use wget and nc", needsNetcat, async (test) => {
+  it("the container passes the wget and nc health checks of public compose files", needsNetcat, async (test) => {
     const environment = { CONSUL_BIND: "0.0.0.0" };
     const container = await Container.run(test, { machine, command: [], environment });
     assert.match(container.output, /CONSUL_BIND is ignored/);
@@ -106,7 +106,7 @@ describe("the container's entry point", { skip: missingForContainers() }, () => 
     assert.equal(code, 0, stderr);
   });
 
-  it("stops if an interface is missing, or CONSUL_LOCAL_CONFIG cannot be saved", async () => {
+  it("docker-entrypoint.sh exits with 1 if an interface is missing or CONSUL_LOCAL_CONFIG cannot be saved", async () => {
     const volumes = [`${folderWith()}:/consul/config:ro`];
     for (const name of ["CONSUL_BIND_INTERFACE", "CONSUL_CLIENT_INTERFACE", "CONSUL_LOCAL_CONFIG"]) {
       const { code, stderr } = await runContainer({ machine, command: ["agent"], environment: { [name]: "eth9" }, volumes });
@@ -115,27 +115,27 @@ describe("the container's entry point", { skip: missingForContainers() }, () => 
     }
   });
 
-  it("runs subcommands of consul, even where the system has a program of that name", async () => {
+  it("docker-entrypoint.sh runs consul subcommands even if a system program has the same name", async () => {
     const output = async (...command: string[]) => (await runContainer({ machine, command })).stdout;
     for (const command of [["version"], ["--version"], ["consul", "version"]])
       assert.match(await output(...command), /^Consul v/);
     assert.match(await output("join", "-h"), /^Usage: consul join/);
   });
 
-  it("runs any other command as it is, with its exit code", async () => {
+  it("docker-entrypoint.sh runs a non-consul command unchanged and returns its exit code", async () => {
     const command = ["sh", "-c", 'id -u; echo "$0"; cat /consul/config/local.json; exit 7', "two  words"];
     const { code, stdout } = await runContainer({ machine, command, environment: { CONSUL_LOCAL_CONFIG: "{}" } });
     assert.deepEqual([code, stdout], [7, "0\ntwo  words\n{}\n"]);
   });
 
-  it("follows no link that the agent's user has left in place of a folder", async () => {
+  it("docker-entrypoint.sh does not follow a symlink that replaces the data or config directory", async () => {
     const plant = "rmdir /consul/config /consul/data && ln -s /usr/local/bin /consul/config && ln -s /usr/local/bin /consul/data";
     const script = `${plant}; docker-entrypoint.sh version >&2; CONSUL_LOCAL_CONFIG={} docker-entrypoint.sh version >&2
       stat -c %u /usr/local/bin; ls /usr/local/bin/local.json`;
     assert.equal((await runContainer({ machine, command: ["sh", "-c", script] })).stdout, "0\n");
   });
 
-  it("forwards signals: SIGHUP reloads, and SIGTERM ends the agent in order", async (test) => {
+  it("the container reloads the agent on SIGHUP and shuts it down gracefully on SIGTERM", async (test) => {
     const config = folderWith();
     const command = ["agent", "-client=0.0.0.0"];
     const container = await Container.run(test, { machine, command, volumes: [`${config}:/consul/config`] });
@@ -155,12 +155,12 @@ describe("the container's entry point", { skip: missingForContainers() }, () => 
     ["CONSUL_UID", { environment: { CONSUL_UID: "1234", CONSUL_GID: "1234" } }, "1234"],
     ["CONSUL_DISABLE_PERM_MGMT", { environment: { CONSUL_DISABLE_PERM_MGMT: "" } }, "0"],
   ] as const)
-    it(`runs the agent as the user that ${how} chooses`, async (test) => {
+    it(`docker-entrypoint.sh runs the agent as the user selected by ${how}`, async (test) => {
       const container = await Container.run(test, { machine, command: ["agent"], ...options });
       assert.equal(container.status("Uid")[0], uid);
     });
 
-  it("keeps added groups, uses other folders, and opens port 53 if that is allowed", async (test) => {
+  it("docker-entrypoint.sh supports extra groups, custom directories and CONSUL_ALLOW_PRIVILEGED_PORTS", async (test) => {
     const folder = folderWith();
     chmodSync(folder, 0o755);
     const container = await Container.run(test, {

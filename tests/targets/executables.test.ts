@@ -22,7 +22,7 @@ const bare = { PATH: "/nowhere", NODE_EXTRA_CA_CERTS: "" };
 
 describe("scripts/executable", () => {
   for (const runtime of ["bun", "node"] as const)
-    it(`builds a file that runs an agent where ${runtime} is not installed`, async () => {
+    it(`scripts/executable builds a binary that runs an agent without ${runtime} installed`, async () => {
       const command = await builtExecutable(runtime);
       const version = await millisOfVersion(command);
       const started = performance.now();
@@ -40,13 +40,13 @@ describe("scripts/executable", () => {
       }
     });
 
-  it("builds for another CPU architecture and C library", async () => {
+  it("scripts/executable cross-compiles for linux-arm64-musl", async () => {
     const file = readFileSync(await builtExecutable("bun", "linux-arm64-musl"));
     assert.ok(file.subarray(0, 4096).includes("/lib/ld-musl-aarch64.so.1"));
     assert.ok(file.includes("Consul agent running!"));
   });
 
-  it("refuses what it cannot build, and names the choices", async () => {
+  it("scripts/executable rejects an unsupported runtime or target and lists the choices", async () => {
     for (const [words, refusal] of [
       ["go", /"go" is no runtime; choose bun, node, deno or all/],
       ["bun --target amiga", /"amiga" is no target; choose linux-x64, /],

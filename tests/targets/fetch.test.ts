@@ -48,7 +48,7 @@ describe("the built proconsul/fetch", () => {
     return spawn(process.execPath, ["--input-type=module", "-e", head + source], { env, stdio: "inherit" });
   }
 
-  it("serves the requests of a Worker with one client, past a dead instance and a redeployment", async () => {
+  it("proconsul/fetch in a Worker skips a dead instance and follows a redeployment with one shared client", async () => {
     using site = createSite(agent.url!);
     const [first, dead] = [await site.start("origin", "first"), await site.start("origin", "dead")];
     dead.kill();
@@ -76,7 +76,7 @@ export default { async fetch({ url }) {
     return { ...workerd, call: async (name: string): Promise<string[]> => JSON.parse(await workerd.ask(name)) };
   }
 
-  it("loses none of a Worker's 10,000 calls while instances are killed and redeployed", async () => {
+  it("proconsul/fetch in a Worker loses none of 10,000 calls while instances are killed and redeployed", async () => {
     using site = createSite(agent.url!);
     const running = await Promise.all(["i0", "i1", "i2"].map((id) => site.start("fleet", id)));
     await using worker = await startCaller();
@@ -101,7 +101,7 @@ export default { async fetch({ url }) {
     );
   });
 
-  it("splits a Worker's calls 90 to 10, within 2 points", async () => {
+  it("proconsul/fetch in a Worker follows a 90/10 service-splitter within 2 percentage points", async () => {
     using site = createSite(agent.url!);
     for (const name of ["stable", "canary"]) {
       await site.start(name, name);
@@ -118,7 +118,7 @@ export default { async fetch({ url }) {
     ["/v1/discovery-chain/", "orphan", "orphan"],
     ["/v1/catalog/services", "nobody", "unknown-service"],
   ] as const)
-    it(`answers a Worker's call although the request that asked for ${path} has ended`, async () => {
+    it(`proconsul/fetch in a Worker does not hang on a ${path} lookup of an ended request`, async () => {
       using site = createSite(agent.url!);
       await site.start("orphan", "orphan");
       await using workerd = await startWorker(`let reached;
@@ -133,7 +133,7 @@ export default { fetch: ({ url }) => (url.endsWith("/leave") ? leave() : call())
       assert.deepEqual([await workerd.ask("leave"), await workerd.ask("stay")], ["left", expected]);
     });
 
-  it("gives up an instance that drops packets after its ConnectTimeout, with and without TLS", async () => {
+  it("proconsul/fetch fails over after ConnectTimeout when an instance drops packets, with or without TLS", async () => {
     // The kernel drops connection attempts once the backlog of a blocked process is full.
     const hole = spawn(process.execPath, [
       "-e",
@@ -163,7 +163,7 @@ server.listen({ port: 0, host: "127.0.0.1", backlog: 1 }, () => {
     }
   });
 
-  it("lets a process that has called the mesh exit by itself", async () => {
+  it("proconsul/fetch does not keep the process alive after a mesh call", async () => {
     using site = createSite(agent.url!);
     await using _server = await serve("safe", () => new Response("safe"), { consul: agent.url!, address: "127.0.0.1" });
     await insist(
@@ -174,7 +174,7 @@ server.listen({ port: 0, host: "127.0.0.1", backlog: 1 }, () => {
     assert.deepEqual(await once(child, "exit"), [0, null]);
   });
 
-  it("ends on SIGTERM beside a listener that also exits only if it is alone", async () => {
+  it("register() of proconsul/fetch lets another SIGTERM listener exit once it is the only one left", async () => {
     using site = createSite(agent.url!);
     const child = startProgram(`import { createServer } from "node:http";
 process.on("SIGTERM", () => process.listenerCount("SIGTERM") === 1 && process.exit(7));
@@ -184,14 +184,14 @@ process.kill(process.pid, "SIGTERM");`);
     await site.put("/v1/agent/service/deregister/polite", {}).catch(() => {});
   });
 
-  it("ends on SIGTERM while its first check hangs", async () => {
+  it("register() of proconsul/fetch exits on SIGTERM while the first health check hangs", async () => {
     const child = startProgram(`import { createServer } from "node:http";
 const check = () => new Promise(() => process.kill(process.pid, "SIGTERM"));
 createClient().register(createServer().listen(0), { name: "stuck", check });`);
     assert.deepEqual(await once(child, "exit"), [143, null]);
   });
 
-  it("deregisters on SIGTERM, finishes the running request, and exits", async () => {
+  it("register() of proconsul/fetch deregisters on SIGTERM, finishes the in-flight request and exits", async () => {
     using site = createSite(agent.url!);
     const child = startProgram(`import { createServer } from "node:http";
 const server = createServer(({ url }, response) => {

@@ -28,7 +28,7 @@ describe("a fresh clone", () => {
     ["bun start", ["bun"]],
     ["deno task start", ["deno"]],
   ] as const)
-    it(`starts an agent with its web UI by \`${typed}\`, and removes no package`, async () => {
+    it(`\`${typed}\` in a fresh clone starts an agent with the web UI and removes no package`, async () => {
       const [cwd, env] = [freshClone(), shellWith(...programs)];
       const unsaved = join(cwd, "node_modules/unsaved");
       mkdirSync(unsaved, { recursive: true });
@@ -52,7 +52,7 @@ describe("a fresh clone", () => {
     ["bun", "run"],
     ["deno", "task"],
   ] as const)
-    it(`installs its tools and runs a test by \`${runtime} ${typed} test\``, async () => {
+    it(`\`${runtime} ${typed} test\` in a fresh clone installs the tools and runs a test`, async () => {
       const { code, stdout, stderr } = await run(runtime, [typed, "test", "core/catalog/acl"], {
         cwd: freshClone(),
         env: shellWith(runtime),
@@ -61,7 +61,7 @@ describe("a fresh clone", () => {
       assert.equal(code, 0);
     });
 
-  it("says what to install if there is no runtime", async () => {
+  it("scripts/consul reports what to install when no runtime is in PATH", async () => {
     const { code, stderr } = await run(join(root, "scripts/consul"), ["version"], { env: shellWith() });
     assert.deepEqual([code, stderr], [1, "consul: no runtime is in PATH; install Node.js, Bun or Deno\n"]);
   });
@@ -84,7 +84,7 @@ describe("scripts/test", () => {
   plant("endless", 'it("blocks its thread", () => { for (;;); });');
 
   for (const runtime of ["node", "bun", "deno"])
-    it(`on ${runtime}, passes only files whose tests all ran and passed, and builds no program for them`, async () => {
+    it(`scripts/test on ${runtime} passes only files whose tests all ran and passed, without building dist`, async () => {
       const env = { PATH: `${shellWith(runtime)["PATH"]}:${process.env["PATH"]}`, CONSUL_RUNTIME: runtime, CI: "" };
       const stranger = temporaryFolder();
       plantIn(stranger);
@@ -99,7 +99,7 @@ describe("scripts/test", () => {
       assert.equal((await run("scripts/test", ["planted-skips"], { cwd, env: { ...env, CI: "true" } })).code, 1);
     });
 
-  it("stops a file that hangs", async () => {
+  it("scripts/test stops a hanging test file after TEST_TIMEOUT", async () => {
     const { code, stdout } = await run("scripts/test", ["core/endless"], { cwd, env: { TEST_TIMEOUT: "1" } });
     assert.match(stdout, /The job was stopped after 1 s/);
     assert.equal(code, 1);

@@ -17,7 +17,7 @@ async function inspect(args: readonly string[], expression: string, env: Record<
 }
 
 describe("a short command on Node", () => {
-  it("writes nothing into the installation", async () => {
+  it("the npm launcher writes no files into its installation directory", async () => {
     const folder = temporaryFolder();
     cpSync(join(root, "dist"), folder, { recursive: true });
     const files = () => readdirSync(folder, { recursive: true }).sort();
@@ -26,11 +26,11 @@ describe("a short command on Node", () => {
     assert.deepEqual(files(), installed);
   });
 
-  it("starts Node without flags", async () => {
+  it("the npm launcher runs `consul version` without Node flags", async () => {
     assert.equal((await inspect(["version"], "process.execArgv")).value, "");
   });
 
-  it("loads none of Node's large modules that it does not use", async () => {
+  it("`consul members` on Node does not load crypto, tls, http, zlib or child_process", async () => {
     await using agent = await createAgent();
     const { stdout, value } = await inspect(["members", `-http-addr=${agent.url}`], 'process.moduleLoadList.join("\\n")');
     assert.match(stdout, /alive/);
@@ -38,7 +38,7 @@ describe("a short command on Node", () => {
     assert.doesNotMatch(value, /^NativeModule (crypto|tls|http|zlib|child_process)$/m);
   });
 
-  it("hides NODE_EXTRA_CA_CERTS from the start of Node, but not from the programs that it runs", async () => {
+  it("the npm launcher hides NODE_EXTRA_CA_CERTS from Node's startup but passes it to child processes", async () => {
     await using agent = await createAgent();
     const words = ["lock", `-http-addr=${agent.url}`, "a", "env | grep -e NODE_EXTRA -e CONSUL_EXTRA"];
     const { stdout, stderr } = await run(consul, words, { env: { NODE_EXTRA_CA_CERTS: "/missing.pem" } });
@@ -50,15 +50,15 @@ describe("a short command on Node", () => {
 describe("the heap of an agent on Node", () => {
   const flagsWith = async (env: Record<string, string>) => (await inspect(["agent", "-h"], "process.execArgv", env)).value;
 
-  it("gets three quarters of the memory", async () => {
+  it("the npm launcher limits an agent's heap to three quarters of CONSUL_MEMORY_MIB", async () => {
     assert.match(await flagsWith({ CONSUL_MEMORY_MIB: "400" }), /--max-old-space-size=300$/);
   });
 
-  it("is collected when it has grown by half", async () => {
+  it("the npm launcher starts an agent with --heap-growing-percent=50", async () => {
     assert.match(await flagsWith({}), /--heap-growing-percent=50/);
   });
 
-  it("keeps a size that the user has chosen", async () => {
+  it("the npm launcher does not override --max-old-space-size in NODE_OPTIONS", async () => {
     const flags = await flagsWith({ CONSUL_MEMORY_MIB: "400", NODE_OPTIONS: "--max-old-space-size=500" });
     assert.match(flags, /--max-semi-space-size=4$/);
   });

@@ -168,7 +168,7 @@ describe("the playground", () => {
   before(() => void execFileSync(process.execPath, [join(root, "scripts/playground.mjs"), file]));
   after(closeBrowser);
 
-  it("leads through the tour: services, keys and locks, then a failover, a lost majority and a partition", needsChromium, () =>
+  it("the playground's tour covers services, keys, locks, failover, quorum loss, partition and snapshots", needsChromium, () =>
     visit(url, {}, async (page) => {
       await measure(page);
       for (const part of [discoverServices, shareKeys, killLeader, loseMajority, partitionAndHeal, restoreSnapshot])
@@ -177,7 +177,7 @@ describe("the playground", () => {
     }),
   );
 
-  it("opens every page of the web UI, goes back, and streams an agent's log", needsChromium, () =>
+  it("the playground opens every page of the web UI, navigates back and streams an agent's log", needsChromium, () =>
     visit(url, {}, async (page) => {
       const links = consoleOf(page).locator(".side .nav a");
       await links.first().waitFor();
@@ -201,7 +201,7 @@ describe("the playground", () => {
     }),
   );
 
-  it("kills, restarts, partitions, heals and chooses agents by keyboard, and explains failing requests", needsChromium, () =>
+  it("the playground kills, restarts, partitions, heals and selects agents by keyboard", needsChromium, () =>
     visit(url, { theme: "dark" }, async (page) => {
       await answer(page, "consul kv put kept yes");
       await consoleOf(page).getByRole("navigation").getByRole("link", { name: "Nodes" }).click();
@@ -230,7 +230,7 @@ describe("the playground", () => {
     }),
   );
 
-  it("has no election and no failed member when the browser slows its timers or freezes it", needsChromium, () =>
+  it("the playground has no election or failed member when the browser throttles timers or freezes it", needsChromium, () =>
     visit(url, {}, async (page) => {
       const before = await leader(page);
       await page.evaluate(throttleTimers, 4);
@@ -243,7 +243,7 @@ describe("the playground", () => {
     }),
   );
 
-  it("completes, recalls, interrupts and breaks the cluster, also on a dark phone", needsChromium, () =>
+  it("the playground's tab completion, history, Ctrl+C and agent controls work on a phone in dark mode", needsChromium, () =>
     visit(url, { theme: "dark", screen: "narrowest" }, async (page) => {
       await prompt(page).fill("consul memb");
       await page.keyboard.press("Tab");
@@ -268,7 +268,7 @@ describe("the playground", () => {
     }),
   );
 
-  it("is built by one command, which opens a browser or prints the address", async () => {
+  it("`npm run playground` builds the page and opens a browser or prints the URL", async () => {
     const built = join(root, "docs/playground.html");
     const address = pathToFileURL(built).href;
     for (const [browser, said] of [

@@ -6,7 +6,7 @@ import { assert, describe, it } from "../support/harness.ts";
 import { root, run, temporaryFolder } from "../support/program.ts";
 
 describe("scripts/release", () => {
-  it("builds all files with their checksums, and refuses to mix them with another release", async () => {
+  it("scripts/release builds all artifacts with checksums and rejects a non-empty output directory", async () => {
     const folder = temporaryFolder();
     const release = () => run(join(root, "scripts/release"), ["--target=linux-x64", "--target=darwin-arm64", folder]);
     const built = await release();

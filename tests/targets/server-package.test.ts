@@ -22,7 +22,7 @@ async function buildPackages(folder: string, revision: number): Promise<string[]
   return stdout.trim().split("\n");
 }
 
-describe("the packages for servers", { skip }, () => {
+describe("the server packages", { skip }, () => {
   let system: ThrowawaySystem;
   const unit = (property: string) => system.type(`systemctl show consul --value --property=${property}`);
   const failsWith = (result: string) => system.insist(`journalctl | grep "consul.service: Failed with result '${result}'"`);
@@ -37,7 +37,7 @@ describe("the packages for servers", { skip }, () => {
   });
   after(() => system?.end());
 
-  it("install a valid, hardened unit, start nothing, and hide the configuration from others", async () => {
+  it("the Debian package installs a hardened systemd unit and private config, and starts nothing", async () => {
     assert.match(await system.type("dpkg -i /mnt/previous/*.deb"), /systemctl enable --now consul/);
     assert.equal(await unit("ActiveState"), "inactive");
     assert.equal(await system.type("systemd-analyze verify --man=no consul.service 2>&1"), "");
@@ -45,22 +45,22 @@ describe("the packages for servers", { skip }, () => {
     assert.equal(await system.type("stat -c '%a %U:%G' /etc/consul.d /etc/default/consul"), "750 root:consul\n600 root:root");
   });
 
-  it("name the licences of the runtime and of the libraries", async () => {
+  it("the server tarball lists the licences of the runtime and the libraries", async () => {
     const copyright = await system.type("tar -xOf /mnt/*.tar --wildcards '*/copyright'");
     assert.match(copyright, /runtime Bun \d[\d.]+, under the licence MIT.*JavaScriptCore.*LGPL.*# hono/s);
   });
 
-  it("bring the alert rules, the dashboard and the documents that the unit names", async () => {
+  it("the Debian package installs the alert rules, the dashboard and the unit's documentation", async () => {
     assert.equal(await system.type("ls /usr/share/proconsul/monitoring"), "alerts.yaml\ndashboard.json");
     await system.type(`test -f ${/file:([^\s"]+)/.exec(await unit("Documentation"))?.[1]}`);
   });
 
-  it("have every file in the tarball that its Dockerfile copies", async () => {
+  it("the server tarball contains every file that its Dockerfile copies", async () => {
     await system.type(`cd "$(mktemp -d)"; tar -xf /mnt/*.tar --strip-components=1
       ls $(awk '$1 == "COPY" { print $2 }' Dockerfile); test -x docker-entrypoint.sh; rm -r "$PWD"`);
   });
 
-  it("have well-formed man pages of the commands that are built", async () => {
+  it("the Debian package installs well-formed man pages for the commands", async () => {
     const page = (name: string) => system.type(`mandoc -T ascii /usr/share/man/man1/${name}.1.gz | sed 's/.\\x08//g'`);
     await system.type("for page in /usr/share/man/man1/consul*; do mandoc -T lint -W warning $page; done");
     assert.match(await page("consul"), /consul-kv\(1\)/);
@@ -73,7 +73,7 @@ describe("the packages for servers", { skip }, () => {
     ["zsh -f", "autoload compinit; compinit -u"],
     ["fish", "true"],
   ]) {
-    it(`complete commands, flags and files at the Tab key of ${shell}`, async () => {
+    it(`the Debian package's tab completion completes commands, flags and files in ${shell}`, async () => {
       // zsh's zpty is the terminal. The command succeeds only if all three words were completed.
       // Without the folders, fish would first read all man pages of the system.
       const shown = await system.type(`TERM=xterm zsh -f <<'END'
@@ -88,20 +88,20 @@ describe("the packages for servers", { skip }, () => {
     });
   }
 
-  it("count a start with a wrong configuration as a failure", async () => {
+  it("`systemctl start consul` fails with an invalid configuration", async () => {
     await configure("server", "sever = true");
     await assert.rejects(system.type("systemctl start consul"));
     await failsWith("exit-code");
     await system.type("systemctl stop consul");
   });
 
-  it("say how to fix a configuration that only root can read", async () => {
+  it("the systemd service logs how to fix a config file that only root can read", async () => {
     await system.type("chmod 600 /etc/consul.d/server.hcl; systemctl start --no-block consul");
     await system.insist("journalctl | grep 'server.hcl: permission denied.*chown -R'");
     await system.type("systemctl stop consul; chown -R root:consul /etc/consul.d; chmod -R u=rwX,g=rX,o= /etc/consul.d");
   });
 
-  it("start a server as its own user, with a log file", async () => {
+  it("the systemd service runs a server as the consul user, with a log file", async () => {
     await configure("server", 'server = true, bootstrap = true, bind_addr = "127.0.0.1", enable_local_script_checks = true');
     await system.type("echo GREETING=hello >>/etc/default/consul; systemctl enable consul");
     const started = performance.now();
@@ -113,7 +113,7 @@ describe("the packages for servers", { skip }, () => {
     await system.insist("grep INFO /var/log/consul/consul-*.log");
   });
 
-  it("refuse to reload a mistake, and reload a check that runs within the unit's limits", async () => {
+  it("`systemctl reload consul` rejects invalid config and loads a script check that runs sandboxed", async () => {
     const pid = await unit("MainPID");
     await configure("check", "check {");
     await assert.rejects(system.type("systemctl reload consul"));
@@ -123,12 +123,12 @@ describe("the packages for servers", { skip }, () => {
     assert.equal(await unit("MainPID"), pid);
   });
 
-  it("back up and restore", async () => {
+  it("`consul snapshot save` and `restore` work against the systemd service", async () => {
     await system.type("consul snapshot save /tmp/backup.snap; consul kv delete motto; consul snapshot restore /tmp/backup.snap");
     assert.equal(await system.type("consul kv get motto"), "kept");
   });
 
-  it("upgrade under a running server, and keep its configuration and data", async () => {
+  it("upgrading the Debian package leaves the server running and keeps its configuration and data", async () => {
     const pid = await unit("MainPID");
     assert.match(await system.type("dpkg -i /mnt/*.deb"), /still running.*systemctl restart consul/);
     assert.equal(await unit("MainPID"), pid);
@@ -137,12 +137,12 @@ describe("the packages for servers", { skip }, () => {
     assert.equal(await system.type("consul kv get motto"), "kept");
   });
 
-  it("do not count a stop as a failure", async () => {
+  it("`systemctl stop consul` ends the unit with the result success", async () => {
     await system.type("systemctl stop consul");
     assert.deepEqual([await unit("ActiveState"), await unit("Result")], ["inactive", "success"]);
   });
 
-  it("feed the watchdog, which replaces an agent that hangs", async () => {
+  it("the agent notifies the systemd watchdog, which restarts it when it hangs", async () => {
     const folder = "/run/systemd/system/consul.service.d";
     await system.type(`mkdir ${folder}; printf '[Service]\\nWatchdogSec=2\\nRestartSec=0\\n' >${folder}/quick.conf
       systemctl daemon-reload; systemctl start consul`);
@@ -154,7 +154,7 @@ describe("the packages for servers", { skip }, () => {
     assert.equal(await system.insist("consul kv get motto"), "kept");
   });
 
-  it("stop the agent when removed, and leave only the data when purged", async () => {
+  it("removing the Debian package stops the agent, and purging it leaves only the data", async () => {
     await system.type("dpkg --remove proconsul; test -e /etc/consul.d/consul.hcl; ! pgrep -u consul");
     await system.type("cp /var/lib/dpkg/info/proconsul.postrm /tmp");
     await system.type("mv /etc/consul.d/{server,check}.hcl /tmp; dpkg --purge proconsul");
@@ -162,23 +162,23 @@ describe("the packages for servers", { skip }, () => {
     assert.equal(await system.type(left), "/var/lib/consul");
   });
 
-  it("install and upgrade from the tarball, with the same data", async () => {
+  it("the tarball's install script installs and upgrades a server, keeping its configuration and data", async () => {
     await system.type(`cd /tmp; tar -xf /mnt/*.tar; mkdir /etc/consul.d; cp -p server.hcl /etc/consul.d; proconsul-*/install
       echo "# mine" >>/etc/consul.d/consul.hcl; systemctl enable --now consul
       proconsul-*/install; grep mine /etc/consul.d/consul.hcl; systemctl restart consul`);
     assert.equal(await system.type("/usr/local/bin/consul kv get motto"), "kept");
   });
 
-  it("keep the previous executable if the new one does not fit", async () => {
+  it("the tarball's install script keeps the previous executable if writing the new one fails", async () => {
     await assert.rejects(system.type("ulimit -c 0 -f 1000; /tmp/proconsul-*/install"));
     assert.equal(await system.type("/usr/local/bin/consul kv get motto"), "kept");
   });
 
-  it("leave a successor enabled, with its logs, when they are purged late", async () => {
+  it("purging the Debian package leaves a later tarball installation enabled, with its logs", async () => {
     await system.type("/tmp/proconsul.postrm purge && systemctl is-enabled consul && test -d /var/log/consul");
   });
 
-  it("remove all that the tarball has installed", async () => {
+  it("the tarball's uninstall script stops the agent and removes the installed files", async () => {
     await system.type("/tmp/proconsul-*/uninstall; ! pgrep -u consul");
     assert.equal(await system.type("find /usr/local/{bin,share,lib/sys*} /etc/systemd -name '*consul*'"), "");
   });

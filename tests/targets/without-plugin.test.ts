@@ -121,7 +121,7 @@ describe("the sources without one plugin", () => {
   });
 
   for (const [name, plugin] of Object.entries(optionalPlugins))
-    it(`compile, pass the tutorial, and refuse what needs the plugin: ${name}`, async (test) => {
+    it(`the sources without the ${name} plugin compile, pass the tutorial and reject its features`, async (test) => {
       test.after(() => copyFromClone(`plugins/${name}`, ...lists));
       remove(name);
       await Promise.all([node(compiler, "--incremental", "--tsBuildInfoFile", "types.json"), node("scripts/build.mjs")]);

@@ -54,7 +54,7 @@ async function redeemAs(code: string, node: string) {
   return redeem({ ...parseCode(code), pair, node, wantsToken: true, wantsCertificate: true }, runtime, () => {});
 }
 
-it("a caller without a certificate reaches only the methods for joining", async (test) => {
+it("an RPC caller without a trusted certificate reaches only AutoEncrypt.Sign and Invite.Redeem", async (test) => {
   const cluster = await startCluster(test);
   const foreign = await (await testAuthority()).issue({ role: "server" });
   const ways = [() => runtime.streams.connect(cluster.address, limits), () => dial(cluster), () => dial(cluster, foreign)];
@@ -74,7 +74,7 @@ it("a caller without a certificate reaches only the methods for joining", async 
   assert.deepEqual(changesBetween(before, cluster.rows()), []);
 });
 
-it("a client certificate does not pass for a server's in Raft", async (test) => {
+it("a client certificate is rejected for Raft connections", async (test) => {
   const cluster = await startCluster(test);
   const names = fc.subarray(["s1", "server.dc2.consul", "server.dc1.consul.test", "a.server.dc1.consul", "server.dc1"]);
   const refused = fc.asyncProperty(fc.constantFrom("client", "cli"), names, async (role, dnsNames) =>
@@ -84,7 +84,7 @@ it("a client certificate does not pass for a server's in Raft", async (test) => 
   await speakRaft(cluster, dial(cluster, await cluster.authority.issue({ role: "server" })));
 });
 
-it("a join code gives a token only for a free name", async (test) => {
+it("a join code grants a token only for an unused node name", async (test) => {
   const cluster = await startCluster(test);
   await plantCatalog(cluster);
   const { code } = await joinCodesAt(cluster.server, managementSecret).create({ usesMax: 50 });
@@ -108,7 +108,7 @@ it("a join code gives a token only for a free name", async (test) => {
   assert.deepEqual(taken.slice(3).sort(), ["free", "sink"]);
 });
 
-it("a join code leads to no certificate of a server", async (test) => {
+it("a join code cannot be used to obtain a server certificate", async (test) => {
   const cluster = await startCluster(test);
   const { acl } = await redeemAs((await joinCodesAt(cluster.server, managementSecret).create()).code, "free");
   const { TrustDomain } = await manage(cluster.server, "GET connect/ca/roots");

@@ -38,13 +38,14 @@ const serviceToken: Attacker = {
   },
 };
 
-it("a local account changes nobody's rows", (test) => writesOnlyItsOwn(test, localAccount));
-it("a local account reads no row over HTTP", (test) => learnsNothingHidden(test, localAccount));
+it("an HTTP caller without a token changes no cluster state", (test) => writesOnlyItsOwn(test, localAccount));
+it("an HTTP caller without a token reads no cluster state", (test) => learnsNothingHidden(test, localAccount));
 
-it("a client certificate changes nobody's rows", (test) => writesOnlyItsOwn(test, clientCertificate));
-it("a client certificate reads no row", (test) => learnsNothingHidden(test, clientCertificate));
+it("an RPC caller with only a client certificate changes no cluster state", (test) => writesOnlyItsOwn(test, clientCertificate));
+it("an RPC caller with only a client certificate reads no cluster state", (test) => learnsNothingHidden(test, clientCertificate));
 
-it("an agent token changes only its node, and improves no service", (test) => writesOnlyItsOwn(test, agentToken));
+it("an agent token changes only its own node and cannot set a service check to passing", (test) =>
+  writesOnlyItsOwn(test, agentToken));
 it("an agent token reads no key, session or ACL record", (test) => learnsNothingHidden(test, agentToken));
 
 it("a service token changes only its service, and runs no script", (test) => writesOnlyItsOwn(test, serviceToken));

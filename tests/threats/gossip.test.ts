@@ -173,7 +173,7 @@ function keyMayMake(change: Change, planted: readonly Row[]): boolean {
   return isAmong(node, client) && (is === "removed" || planted.map(identityOf).includes(identityOf(change)));
 }
 
-it("gossip without the key is neither believed nor readable", () =>
+it("an attacker without the gossip key can neither forge nor read gossip", () =>
   fc.assert(
     fc.asyncProperty(lies, async (told) => {
       for (const keys of [[], [new Uint8Array(32)]]) {
@@ -185,7 +185,7 @@ it("gossip without the key is neither believed nor readable", () =>
     { numRuns: 1, endOnFailure: true },
   ));
 
-it("the gossip key moves no server or service, and reads no state", async () => {
+it("an attacker with the gossip key cannot redirect servers or services, or read cluster state", async () => {
   let hasJoined = false;
   const holds = fc.asyncProperty(lies, async (told) => {
     const { planted, changes, last, heard } = await attack(told, [gossipKey]);
@@ -237,7 +237,7 @@ async function startLiar(world: World) {
 
 for (const gone of ["left", "failed"] as const)
   for (const first of ["claim", "service"])
-    it(`a member that claims the node of a ${gone} client gets no service that is written meanwhile, ${first} first`, () =>
+    it(`a forged member that claims a ${gone} client's node gets no concurrently registered service, ${first} first`, () =>
       withLiar(async ({ world, owner, rows, address, tell }) => {
         await owner.local.deregisterService(mark);
         tell(client, gone);
@@ -254,7 +254,7 @@ for (const gone of ["left", "failed"] as const)
         assert.deepEqual(servicesAt(address, rows()), []);
       }));
 
-it("a member at a client's address does not get its node and services under another case", () =>
+it("a forged member at a client's address cannot take over its node under an upper-case name", () =>
   withLiar(async ({ world, owner, rows, tell }) => {
     const nodes = () => rows().filter(({ table }) => table === "nodes");
     const before = nodes();

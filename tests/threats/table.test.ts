@@ -9,13 +9,13 @@ const promises = [...page.matchAll(/^\| \*\*.* \| ([^|\n]+) \|$/gm)].flatMap(([,
 const tests = [...page.matchAll(/^\| (\d+) \| `(.+?)` \| (.+) \|$/gm)];
 
 describe("the table of the threat model", () => {
-  it("names a test in each sentence about what a credential cannot do", () => {
+  it("threat-model.md cites a test for each claim about what a credential cannot do", () => {
     assert.ok(promises.length > 0);
     for (const promise of promises) assert.match(promise, /\[\d+\]/);
     assert.deepEqual(new Set(promises.join().match(/(?<=\[)\d+(?=\])/g)), new Set(tests.map(([, number]) => number)));
   });
 
-  it("names only tests that exist", () => {
+  it("threat-model.md cites only tests that exist", () => {
     for (const [, , file, name] of tests) assert.ok(read(file!).includes(`it("${name}",`), `${file} has no test "${name}"`);
   });
 });

@@ -31,7 +31,7 @@ describe("three servers and a client", () => {
   });
   after(() => Promise.all([group?.stop(), client?.stop()]));
 
-  it("the client joins one server, and learns of the others", async () => {
+  it("`consul join` to one server makes a client discover all three servers", async () => {
     const joined = await client.consul(["join", `127.0.0.1:${group.servers[0]?.ports.serfLan}`]);
     assert.equal(joined.stdout, "Successfully joined cluster by contacting 1 nodes.\n");
     await until<unknown[]>(client, "/v1/catalog/nodes", ({ length }) => length === 4);
@@ -49,7 +49,7 @@ describe("three servers and a client", () => {
     await webResolvesTo(["127.0.0.1"]);
   });
 
-  it("keys, locks and services outlive the leader, which catches up after its restart", async () => {
+  it("keys, locks and services survive a leader failure, and the old leader catches up after a restart", async () => {
     const put = async (path: string, body: string): Promise<string> => {
       const answer = await insist(
         () => client.request("PUT", path, body),

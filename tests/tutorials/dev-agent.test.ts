@@ -17,7 +17,7 @@ describe("consul agent -dev", () => {
   });
   after(() => agent?.stop());
 
-  it("prints Consul's banner, then log lines, then that it runs", () => {
+  it("`consul agent -dev` prints Consul's banner and then logs its leader election", () => {
     const { http, dns, serfLan, serfWan } = agent.ports;
     assert.match(
       agent.output,
@@ -34,7 +34,7 @@ describe("consul agent -dev", () => {
     assert.match(agent.output, /\[INFO\] {2}agent\.server: cluster leadership acquired/);
   });
 
-  it("members lists the agent as an alive server", async () => {
+  it("`consul members` lists the dev agent as an alive server", async () => {
     const { stdout, code } = await agent.consul(["members"]);
     assert.match(
       stdout,
@@ -43,7 +43,7 @@ describe("consul agent -dev", () => {
     assert.equal(code, 0);
   });
 
-  it("members -detailed shows the tags a Consul server has, and our release", async () => {
+  it("`consul members -detailed` shows a Consul server's tags and the Proconsul version", async () => {
     const { stdout } = await agent.consul(["members", "-detailed"]);
     assert.match(
       stdout,
@@ -51,20 +51,20 @@ describe("consul agent -dev", () => {
     );
   });
 
-  it("members -format=json prints what the HTTP API answers", async () => {
+  it("`consul members -format=json` prints the response of GET /v1/agent/members", async () => {
     const { stdout } = await agent.consul(["members", "-format=json"]);
     assert.deepEqual(JSON.parse(stdout), await agent.json("/v1/agent/members"));
     const refused = await agent.consul(["members", "-node=armon"]);
     assert.deepEqual([refused.code, refused.stdout], [1, ""]);
   });
 
-  it("a browser is led from the root to the web UI", async () => {
+  it("GET / on a dev agent redirects to the web UI", async () => {
     const page = await fetch(`http://127.0.0.1:${agent.ports.http}/`);
     assert.deepEqual([page.status, new URL(page.url).pathname], [200, "/ui/"]);
     assert.match(await page.text(), /<title>Proconsul/);
   });
 
-  it("catalog nodes over HTTP and the command line name the node", async () => {
+  it("GET /v1/catalog/nodes and `consul catalog nodes` list the dev agent's node", async () => {
     const [node] = (await agent.json("/v1/catalog/nodes")) as Record<string, unknown>[];
     assert.equal(node?.["Node"], "armon");
     assert.equal(node?.["Address"], "127.0.0.1");
@@ -72,18 +72,18 @@ describe("consul agent -dev", () => {
     assert.match(stdout, /^Node {3}ID {8}Address {4}DC\narmon {2}[0-9a-f]{8} {2}127\.0\.0\.1 {2}dc1\n$/);
   });
 
-  it("catalog services and datacenters list consul and dc1", async () => {
+  it("`consul catalog services` and `consul catalog datacenters` list consul and dc1", async () => {
     assert.equal((await agent.consul(["catalog", "services"])).stdout, "consul\n");
     assert.equal((await agent.consul(["catalog", "datacenters"])).stdout, "dc1\n");
   });
 
-  it("DNS finds the node, with and without the datacenter", async () => {
+  it("DNS resolves the dev agent's node name, with and without the datacenter", async () => {
     assert.deepEqual(await lookUp(agent, "armon.node.consul"), ["127.0.0.1"]);
     assert.deepEqual(await lookUp(agent, "armon.node.dc1.consul"), ["127.0.0.1"]);
     assert.equal(await lookUp(agent, "nobody.node.consul"), "NXDOMAIN");
   });
 
-  it("a key is put, read, listed, exported, imported and deleted", async () => {
+  it("`consul kv` puts, gets, lists, exports, deletes and imports a key", async () => {
     assert.deepEqual(await agent.consul(["kv", "put", "redis/config/minconns", "1"]), {
       code: 0,
       signal: null,
@@ -114,7 +114,7 @@ describe("consul agent -dev", () => {
     assert.equal((await agent.consul(["kv", "get", "redis/config/users/admin"])).stdout, "abcd1234\n");
   });
 
-  it("a service registered from a file is found by HTTP and DNS, and goes again", async () => {
+  it("`consul services register` makes a service visible over HTTP and DNS until it is deregistered", async () => {
     const file = join(temporaryFolder(), "web.json");
     writeFileSync(file, JSON.stringify({ service: { name: "web", tags: ["rails"], port: 80 } }));
     assert.equal((await agent.consul(["services", "register", file])).stdout, "Registered service: web\n");
@@ -127,7 +127,7 @@ describe("consul agent -dev", () => {
     assert.equal(await lookUp(agent, "web.service.consul"), "NXDOMAIN");
   });
 
-  it("info shows the groups of a server", async () => {
+  it("`consul info` prints the agent, build, consul, raft, runtime and serf sections of a server", async () => {
     const { stdout, code } = await agent.consul(["info"]);
     for (const line of [
       "agent:",
@@ -148,7 +148,7 @@ describe("consul agent -dev", () => {
     assert.equal(code, 0);
   });
 
-  it("reload answers, and leave ends the agent with code 0", async () => {
+  it("`consul reload` succeeds, and `consul leave` makes the agent exit with 0", async () => {
     assert.deepEqual(await agent.consul(["reload"]), {
       code: 0,
       signal: null,
@@ -161,8 +161,8 @@ describe("consul agent -dev", () => {
   });
 });
 
-describe("consul on its own", () => {
-  it("version names the release of Consul that it reports", async () => {
+describe("the CLI without an agent", () => {
+  it("`consul version` prints Consul v1.21.4", async () => {
     const { stdout, code } = await run(consulPath, ["version"]);
     assert.match(stdout, /^Consul v1\.21\.4\n/);
     assert.equal(code, 0);

@@ -117,7 +117,7 @@ async function attempts(caller: Caller, call: Call): Promise<Response> {
       if (isUnsent) endpoint.eject();
       else endpoint.fail();
       if (isLast || !(isUnsent || isIdempotent)) {
-        const outcome = isUnsent ? "could not connect" : "failed, and may have arrived";
+        const outcome = isUnsent ? "could not connect" : "failed, but the request may have arrived";
         throw new ConsulError("unavailable", `${method} to "${service}" at ${endpoint.host} ${outcome} (${cause})`, { cause });
       }
     } finally {

@@ -65,7 +65,7 @@ function guarded({ mesh, transport }: Joined, handler: Handler): Pick<HttpServeO
     },
     async fetch(request, _from, peer) {
       const caller = peer && allowed.get(peer);
-      assert(caller !== undefined, "the server asks for a refusal before each request");
+      assert(caller !== undefined, "the caller is authorized before each request");
       try {
         const response = await handler(request as Request, caller);
         // A handler without types may return anything, and `Response.error()` has the status 0.

@@ -45,7 +45,7 @@ async function requireTrusted(path: string, stats: Stats): Promise<void> {
   if (await othersMayWrite(stats)) throw new Error(`refused, because others may write to ${path}. Run: chmod go-w ${path}`);
   // Files such as /proc/PID/cmdline belong to root and hold a text of anybody's. They have no size.
   if (!stats.isDirectory() && !stats.isSymbolicLink() && !(stats.isFile() && stats.size > 0))
-    throw new Error(`refused, because ${path} is empty or no ordinary file`);
+    throw new Error(`refused, because ${path} is empty or not a regular file`);
 }
 
 async function othersMayWrite(stats: Stats): Promise<boolean> {

@@ -21,7 +21,7 @@ import { IncomingRequest } from "./request.ts";
 /** These are about a connection of HTTP/1.1, and must not be sent in HTTP/2. */
 const hopByHop: ReadonlySet<string> = new Set(["connection", "keep-alive", "proxy-connection", "transfer-encoding", "upgrade"]);
 
-const tooMuchUnread = refusal(429, "this client has not read its earlier answers");
+const tooMuchUnread = refusal(429, "this client has not read its earlier responses");
 
 /** One request and its answer. */
 export class Exchange implements BodySource, Timed {
@@ -66,7 +66,7 @@ export class Exchange implements BodySource, Timed {
     const head = headOf(this.#stream.headers, this.#owner.headerBytesMax);
     if ("reason" in head) return this.refuse(head);
     // A few compressed bytes can stand for long headers.
-    if (!allowance.take(head.length)) return this.refuse(refusal(429, "too many requests are held at once"));
+    if (!allowance.take(head.length)) return this.refuse(refusal(429, "too many concurrent requests from this client"));
     const request = new IncomingRequest(head, this.#client.address, this.#bodyOf(head));
     this.#stream.cancel.addEventListener("abort", () => request.clientGone());
     try {

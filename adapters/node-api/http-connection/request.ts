@@ -80,5 +80,5 @@ function alone(body: Bytes): Bytes {
 }
 
 function clientGone(): AgentError {
-  return new AgentError("connection-closed", { message: "The client went away" });
+  return new AgentError("connection-closed", { message: "The client disconnected" });
 }

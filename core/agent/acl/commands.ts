@@ -130,7 +130,9 @@ function onIntention(id: string, rows: Rows): readonly Permission[] | undefined 
 }
 
 export function onlyForServers(kind: string): AgentError {
-  return new AgentError("permission-denied", { message: `Permission denied: no token allows ${kind}, which is for servers` });
+  return new AgentError("permission-denied", {
+    message: `Permission denied: no token allows ${kind}, which is internal to servers`,
+  });
 }
 
 /** Undefined if there is no such session. Throws `rejected` for an invalid ID. */

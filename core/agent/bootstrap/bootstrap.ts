@@ -228,7 +228,7 @@ export class Bootstrap {
     const speaks = message.kind === "enrol" ? attempt.by === from : !("ballot" in message) || message.ballot.by === from;
     const isOf = (id: NodeId): boolean => attempt.servers.some((server) => server.id === id);
     if (!speaks || !isOf(from) || !isOf(this.#options.nodeId))
-      throw new AgentError("bad-request", { message: `${from} may not ask this server to ${message.kind}` });
+      throw new AgentError("bad-request", { message: `${from} may not send this server the bootstrap request ${message.kind}` });
     return this.#answer(message);
   }
 

@@ -95,7 +95,7 @@ export function bootstrapRecords(files: Pick<FileStore, "get" | "put">): RecordS
       const record = decodeRecord(file);
       if (record !== undefined) return record;
       throw new AgentError("storage-failed", {
-        message: `The file ${recordName} in the data directory is corrupt. It says which cluster this server promised to join: remove it only when no server of that cluster is left, or start with an empty data directory`,
+        message: `The file ${recordName} in the data directory is corrupt. It records which cluster this server promised to join: remove it only when no server of that cluster is left, or start with an empty data directory`,
       });
     },
     save: (record) => files.put(recordName, encodeRecord(record)),

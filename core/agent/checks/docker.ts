@@ -93,6 +93,6 @@ function fieldOf({ body }: HttpClientResponse, name: "Id" | "ExitCode"): unknown
   try {
     return (JSON.parse(text(body)) as Readonly<Record<string, unknown>>)[name];
   } catch (error) {
-    throw new AgentError("rejected", { message: `Docker's answer cannot be parsed: ${messageOf(error)}`, cause: error });
+    throw new AgentError("rejected", { message: `Docker's response cannot be parsed: ${messageOf(error)}`, cause: error });
   }
 }

@@ -22,9 +22,9 @@ export async function runOsService(
   const { timeout, cancel } = limits;
   const result = await processes.run({ argv, env: { LC_ALL: "C" }, timeout, outputBytesMax }, cancel);
   if (result.kind === "failed")
-    return failed(result.error, true, `Cannot ask systemd about the service: ${messageOf(result.error)}`);
+    return failed(result.error, true, `Failed to query systemd for the service: ${messageOf(result.error)}`);
   if (result.kind !== "exited" || result.code !== 0)
-    return critical(`Cannot ask systemd about the service: ${text(result.output).trim() || result.kind}`);
+    return critical(`Failed to query systemd for the service: ${text(result.output).trim() || result.kind}`);
   const states = new Map(
     text(result.output)
       .split("\n")

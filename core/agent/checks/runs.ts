@@ -89,7 +89,7 @@ export async function runTcp(ports: RunPorts, definition: CheckDefinition, limit
   try {
     const to = await dialAddress(definition.tcp, "tcp", streams);
     const stream = await streams.connect(to, { timeout: limits.timeout, cancel: limits.cancel });
-    stream.abort(new AgentError("closed", { message: "The check only connects" }));
+    stream.abort(new AgentError("closed", { message: "The TCP check is done" }));
     return { status: "passing", output: `TCP connect ${definition.tcp}: Success`, certain: false };
   } catch (error) {
     return failed(error, false);

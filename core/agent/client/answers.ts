@@ -137,7 +137,7 @@ export class ResponseDecoder {
     const steps = renderLong(items, () => meta as ReadMeta);
     const render = (item: unknown): void => {
       arrived = item;
-      while (arrived !== undefined) assert(steps.next().done !== true, "a rendering takes all items");
+      while (arrived !== undefined) assert(steps.next().done !== true, "the response encoder consumes all items");
     };
     meta = decodeQueryMeta(await this.#items(reader, list, render, charge));
     ended = true;
@@ -192,5 +192,5 @@ async function next(reader: ValueReader): Promise<Value> {
 }
 
 function tooMuch(): AgentError {
-  return new AgentError("rate-limited", { message: "Cannot answer: too many long answers are arriving already" });
+  return new AgentError("rate-limited", { message: "Too many large responses from the servers are in progress" });
 }

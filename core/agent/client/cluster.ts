@@ -184,7 +184,8 @@ export class ClientCluster {
         this.#datacenters = await store.call(datacentersCall);
       } catch (error) {
         this.#setLeader("");
-        if (!this.#stopped) this.#options.logger.log("debug", "no server says who leads", { error: messageOf(error) });
+        if (!this.#stopped)
+          this.#options.logger.log("debug", "failed to get the cluster status from the servers", { error: messageOf(error) });
       }
     } else {
       this.#setLeader("");

@@ -132,7 +132,8 @@ export class ClientStore implements StoreApi {
   async write(command: Command, options: WriteOptions = {}): Promise<CommandResult> {
     if (command.kind === "barrier") return this.#barrier();
     const calls = callsFor(command);
-    if (calls.length === 0) throw new AgentError("not-supported", { message: `Only a server may propose this: ${command.kind}` });
+    if (calls.length === 0)
+      throw new AgentError("not-supported", { message: `Only a server may propose this Raft command: ${command.kind}` });
     let result: CommandResult = { kind: "done" };
     for (const call of calls) {
       try {

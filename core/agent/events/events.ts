@@ -80,7 +80,7 @@ export class Events implements EventsApi {
   receive(payload: Bytes, time: number): void {
     const event = this.#decode(payload, time);
     if (event === undefined || this.#lane.add(this.#hear(event))) return;
-    this.#options.logger.log("warn", "dropping a user event: too many wait for their filters", { event: event.id });
+    this.#options.logger.log("warn", "dropping a user event: too many events are queued for filtering", { event: event.id });
   }
 
   *#hear(event: UserEvent): Steps<void> {

@@ -279,7 +279,7 @@ export class Autopilot {
     const { others, reached, isQuorum } = this.#votersWithout(id);
     if (isQuorum) return;
     throw rejected(
-      `Not removing the server: of the ${others} others with a vote ${reached} ${reached === 1 ? "is" : "are"} in reach, which is no quorum. Start the others first, or remove those that are lost for good`,
+      `Not removing the server: of the ${others} other voters, ${reached} ${reached === 1 ? "is" : "are"} reachable, which is not a quorum. Start the others first, or remove those that are lost for good`,
     );
   }
 
@@ -415,7 +415,7 @@ export class Autopilot {
       const answer = await requests.ask(id, { kind: "claim", servers: ours, lastIndex: raft.lastIndex }, claimTimeout);
       return Array.isArray(answer) ? answer.map(String) : [];
     } catch (error) {
-      logger.log("debug", "failed to ask a new server for its cluster", { id, error: messageOf(error) });
+      logger.log("debug", "failed to check which cluster a new server belongs to", { id, error: messageOf(error) });
       return undefined;
     }
   }

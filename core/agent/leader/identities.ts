@@ -77,12 +77,12 @@ export class Identities {
     const named = catalog.nodeNamed(member.name);
     // Gossip has two members where the catalog has one node.
     if (isAlive && named !== undefined && named.node !== member.name && this.#aliveInGossip(named) !== undefined)
-      return `the live node ${named.node} has this name in another case`;
+      return `the live node ${named.node} has the same name except for letter case`;
     const holder = this.#answering(named?.id ?? "");
     if (holder !== undefined && sameName(holder.node, member.name)) {
       const claimed = serverOf(member, config.datacenter)?.address;
       if (!isAlive || id !== holder.id || claimed === undefined || formatAddress(claimed) !== formatAddress(holder.at))
-        return `the server ${holder.node} still answers at ${formatAddress(holder.at)}`;
+        return `the server ${holder.node} is still reachable at ${formatAddress(holder.at)}`;
       if (hasReplicaTag(member) !== this.#isReadReplica(id, member))
         return `the server ${holder.node} reports another value of read_replica`;
     }

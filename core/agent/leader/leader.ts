@@ -154,7 +154,7 @@ export class Leader {
     await raft
       .write(this.#barrier())
       .catch((error: unknown) =>
-        logger.log("warn", "failed to write the limits of changes and history", { error: messageOf(error) }),
+        logger.log("warn", "failed to apply the retention limits for changes and KV history", { error: messageOf(error) }),
       );
   }
 
@@ -285,7 +285,7 @@ export class Leader {
     this.#restoreTimer = clock.after(restoreIdleMax, () => {
       logger.log("warn", "a restore of a snapshot was left unfinished; discarding it", { id });
       raft.write({ kind: "restoreDiscard", id }).catch((error: unknown) => {
-        logger.log("warn", "an unfinished restore could not be discarded", { error: messageOf(error) });
+        logger.log("warn", "failed to discard an unfinished restore", { error: messageOf(error) });
         if (this.#leading) this.#watchRestore();
       });
     });

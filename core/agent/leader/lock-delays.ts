@@ -106,7 +106,7 @@ export class LockDelayTimers {
     if (delays.length === 0) return;
     raft.write({ kind: "lockDelaysEnd", delays }).catch((error: unknown) => {
       if (this.#deadlines !== deadlines) return;
-      logger.log("error", "failed to end lock-delays", { error: messageOf(error) });
+      logger.log("error", "failed to expire lock-delays", { error: messageOf(error) });
       for (const delay of delays) deadlines.add({ delay, deadline: clock.monotonic() + retryInterval, heapAt: -1 });
     });
   }

@@ -198,7 +198,8 @@ export class Reconciliation {
     const rivals = this.#rivalsOf(news);
     for (const { name } of rivals) if (this.#isOnlyOfGossip(name)) await this.#deregister(name, "contested");
     const rival = identities.isServer(member) ? undefined : rivals[0];
-    const contest = rival && `the member ${rival.name} claims its name or ID, too. An agent token decides between them`;
+    const contest =
+      rival && `the member ${rival.name} claims the same name or ID. The one that registers with its agent token gets the node`;
     const objection = identities.objection(member, reaped) ?? contest ?? (await this.#follow(news));
     this.#postpone(news, objection);
   }
@@ -240,7 +241,7 @@ export class Reconciliation {
     this.#postponed.delete(name);
     if (objection === undefined) return;
     if (objection !== before?.objection && objection !== unconfirmedServer && name !== this.#options.config.nodeName)
-      logger.log("warn", "not following gossip about a member", { member: name, address, status, reason: objection });
+      logger.log("warn", "skipping catalog update for gossip member", { member: name, address, status, reason: objection });
     if (this.#leading && this.#postponed.size < postponedMax) {
       const timer = clock.after(postponedInterval, () => void this.#logFailure(name, this.#inTurn(news)));
       this.#postponed.set(name, { objection, timer });
@@ -254,7 +255,7 @@ export class Reconciliation {
     // A registration with a known ID removes the node that has it.
     for (const other of [node, idOf(member) === "" ? undefined : catalog.nodeWithId(idOf(member))])
       if (other !== undefined && !this.#isOfAgent(other))
-        return `its name or ID is that of the external node ${other.node}. An agent takes that over with its agent token`;
+        return `its name or ID is that of the external node ${other.node}. To take that node over, the agent must register with its agent token`;
     const services = (node && catalog.evaluate({ kind: "nodeServices", node: node.node }).answer?.services) ?? [];
     const health = this.#healthOf(member.name);
     // Another agent may have the name now, and gossip knows only one of them. The catalog takes the
@@ -265,7 +266,7 @@ export class Reconciliation {
     const staysInPlace = node?.node === member.name && isSameHost(node.address, member.address);
     if (config.acl.isEnabled && !isServer && services.length > 0 && !staysInPlace) {
       if (isTaken) await this.#register(member, undefined, serfHealthCheck("critical"));
-      return "its node has services at another address, or under another case of its name. The agent moves them with its agent token";
+      return "its node has services at another address, or under a name that differs in letter case. To move them, the agent must register with its agent token";
     }
     const service = isServer ? consulService(member) : undefined;
     const isSame = node?.node === member.name && node.id === idOf(member) && node.address === member.address;

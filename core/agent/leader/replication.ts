@@ -150,7 +150,7 @@ export async function writeAll<Item>(
     if (cancel.aborted) throw cancelledError();
     const commands = items.slice(at, at + concurrentWritesMax).flatMap((item) => commandOf(item) ?? []);
     for (const result of await Promise.all(commands.map((command) => raft.write(command))))
-      if (result.kind === "rejected") fault = `Cannot copy a record: ${result.message}`;
+      if (result.kind === "rejected") fault = `Failed to replicate a record: ${result.message}`;
   }
   return fault;
 }

@@ -133,10 +133,11 @@ export class GroupCommit {
     const [oldest] = this.#unwritten.values();
     const failure = oldest && messageOf(oldest.failure);
     if (failure !== undefined && this.#failure === undefined)
-      logger.log("error", "Cannot write services and checks; their changes are in effect, and are written later", {
+      logger.log("error", "Failed to persist services and checks; the changes are in effect, will retry", {
         error: failure,
       });
-    if (failure === undefined && this.#failure !== undefined) logger.log("info", "All services and checks are written again");
+    if (failure === undefined && this.#failure !== undefined)
+      logger.log("info", "Persisted all pending changes to services and checks");
     this.#failure = failure;
     this.#retryAfter(retryInterval);
   }

@@ -136,7 +136,7 @@ class Folder {
     // If an ID has two files, that by MD5 is the newer one, and it has the shorter name.
     for (const name of names.sort((left, right) => left.length - right.length)) {
       if (!hashedName.test(name)) {
-        logger.log("warn", "Ignoring a file that is not named as a persisted registration is", { file: name });
+        logger.log("warn", "Ignoring a file with an unexpected name among the persisted registrations", { file: name });
         continue;
       }
       if (turns.over) await turns.next();
@@ -187,5 +187,5 @@ function parse(bytes: Bytes | undefined): JsonObject {
   } catch {
     // The parser's own error would quote the token.
   }
-  throw new Malformed("it is no JSON object");
+  throw new Malformed("it is not a JSON object");
 }

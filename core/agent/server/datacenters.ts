@@ -216,7 +216,10 @@ export class Datacenters {
   #create(datacenter: string): ClientServers | undefined {
     const { serversOf, clock, random, logger, currentConfig } = this.#options;
     if (this.#others.size >= datacentersMax) {
-      logger.log("error", "too many datacenters: this one cannot be asked", { datacenter, datacenters_max: datacentersMax });
+      logger.log("error", "too many datacenters: cannot forward requests to this one", {
+        datacenter,
+        datacenters_max: datacentersMax,
+      });
       return undefined;
     }
     const servers: ClientServers | undefined = serversOf(datacenter, {

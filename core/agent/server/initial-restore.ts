@@ -123,7 +123,8 @@ export class InitialRestore {
     } else if (holders.length > 0 || catalog.restoringId !== undefined) {
       const holder = holders.find(({ status }) => status === "alive");
       if (holder !== undefined) await raft.transferLeadership(holder.tags["id"]);
-      const names = holders.map(({ name }) => name).join(", ") || "one has begun, but is gone. Start a server with that flag";
+      const names =
+        holders.map(({ name }) => name).join(", ") || "the server that began the restore is gone. Start a server with that flag";
       throw new Error(`waiting for a server with -restore to restore its snapshot: ${names}`);
     }
   }

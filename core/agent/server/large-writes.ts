@@ -87,7 +87,7 @@ export class WriteReceiver {
     }
     if (this.#bytes + piece.length > openBytesMax) {
       this.#forget(key);
-      throw new AgentError("rate-limited", { message: "Too many large writes are on their way" });
+      throw new AgentError("rate-limited", { message: "Too many large writes are in progress" });
     }
     open.timer?.cancel();
     open.next++;
@@ -99,7 +99,8 @@ export class WriteReceiver {
       return more;
     }
     this.#forget(key);
-    if (entry === undefined || entry.type === entryPiece || !isCommand(entry.data)) throw badRequest("the pieces are no command");
+    if (entry === undefined || entry.type === entryPiece || !isCommand(entry.data))
+      throw badRequest("the chunks of a large write do not form a valid command");
     return write(entry.data);
   }
 
@@ -109,7 +110,7 @@ export class WriteReceiver {
 
   #begin(key: string): void {
     this.#forget(key);
-    if (this.#open.size >= openMax) throw new AgentError("rate-limited", { message: "Too many large writes are on their way" });
+    if (this.#open.size >= openMax) throw new AgentError("rate-limited", { message: "Too many large writes are in progress" });
     this.#open.set(key, { assembler: new Assembler(), next: 0, bytes: 0, timer: undefined });
   }
 

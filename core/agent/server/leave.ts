@@ -30,7 +30,7 @@ export interface LeaveView {
 export function leaveFault(view: LeaveView): string | undefined {
   const reason = lossOf(view);
   if (reason === undefined) return undefined;
-  return `Not leaving: ${reason}. Stop the agent instead of leaving, and it takes its place again when it starts; or leave with -force (?force), and give up what it keeps`;
+  return `Not leaving: ${reason}. Stop the agent instead of leaving, so that it rejoins when it restarts; or leave with -force (?force), and lose its data`;
 }
 
 function lossOf({ self, servers, members, datacenter, connected }: LeaveView): string | undefined {
@@ -40,9 +40,9 @@ function lossOf({ self, servers, members, datacenter, connected }: LeaveView): s
   if (others.length > 0) {
     const left = others.filter(({ id }) => alive.has(id) && connected(id)).length;
     if (left >= majority(others.length)) return undefined;
-    return `of the ${others.length} other servers with a vote ${left} ${left === 1 ? "is" : "are"} alive, which is no quorum`;
+    return `of the ${others.length} other voters, ${left} ${left === 1 ? "is" : "are"} alive, which is not a quorum`;
   }
   const company = members.filter(({ status, tags }) => status === "alive" && tags["id"] !== self).length;
   if (company === 0) return undefined;
-  return `this is the only server with a vote, and ${company} other ${company === 1 ? "member depends" : "members depend"} on it`;
+  return `this is the only voter, and ${company} other ${company === 1 ? "member depends" : "members depend"} on it`;
 }

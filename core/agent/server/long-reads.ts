@@ -101,7 +101,7 @@ export class LongReads {
         const kind = latest === Number.NEGATIVE_INFINITY ? "reads" : "watches";
         if (this.#counts[kind] >= jobsMax[kind])
           throw new AgentError("rate-limited", {
-            message: `Cannot answer: ${jobsMax[kind]} long answers are being made already`,
+            message: `Too many large queries: ${jobsMax[kind]} are already in progress`,
           });
         this.#counts[kind]++;
         job = { request, kind, askers: [], latest: Number.POSITIVE_INFINITY, follower: undefined };

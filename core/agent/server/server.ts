@@ -261,7 +261,7 @@ export class Server implements Role {
   async #answerPeer(from: NodeId, body: Bytes): Promise<Bytes> {
     const { raft, store, bootstrap } = this.#components;
     const request = decodeRequest(body);
-    if (request === undefined) throw badRequest("no request that this server knows");
+    if (request === undefined) throw badRequest("unknown or malformed request from another server");
     // The listener starts before the stores are read. Until then, this server does not know what
     // it has.
     if (!raft.started) throw noLeader();
@@ -331,7 +331,7 @@ export class Server implements Role {
 
   #onFatal(error: unknown): void {
     const { logger, onEnd } = this.#options;
-    logger.log("error", "Raft cannot go on; shutting down", { error: messageOf(error) });
+    logger.log("error", "Raft has failed; shutting down", { error: messageOf(error) });
     onEnd(1);
   }
 }

@@ -70,14 +70,14 @@ export function recordLeader(tables: Tables, { leadership }: BarrierCommand): vo
  */
 export function setHistory(tables: Tables, index: LogIndex, { prefix, isEnabled }: HistoryRule): void {
   if (prefix.length > historyPrefixLengthMax)
-    throw new CommandRejected(`Cannot switch the history: a prefix has at most ${historyPrefixLengthMax} characters`);
+    throw new CommandRejected(`Cannot configure the KV history: a prefix has at most ${historyPrefixLengthMax} characters`);
   const { history, changes } = tables;
   const others = history.rules.filter((rule) => (isEnabled ? rule.prefix !== prefix : !rule.prefix.startsWith(prefix)));
   const needsRule = isEnabled || (isEnabledBy(others, prefix) ?? changes.retention.isOnByDefault) === true;
   const rules = needsRule ? longestFirst([...others, { prefix, isEnabled }]) : others;
   if (rules.length > historyPrefixesMax)
     throw new CommandRejected(
-      `Cannot switch the history of ${goQuote(prefix)}: there are ${historyPrefixesMax} prefixes already. Switch another one off`,
+      `Cannot configure the KV history of ${goQuote(prefix)}: there are ${historyPrefixesMax} prefixes already. Switch another one off`,
     );
   if (deepEqual(rules, history.rules)) return;
   history.rules = rules;

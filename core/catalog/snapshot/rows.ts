@@ -222,10 +222,10 @@ function referenceFault(table: string, row: unknown, tables: Tables): string | u
     case "checks":
     case "sessions": {
       const { node, serviceId = "" } = row as Pick<CheckRecord, "node"> & Partial<CheckRecord>;
-      if (tables.nodes.get(caseInsensitiveKey(node)) === undefined) return "names a node that is not there";
+      if (tables.nodes.get(caseInsensitiveKey(node)) === undefined) return "names a node that does not exist";
       return serviceId === "" || tables.services.get(caseInsensitiveKey(node, serviceId)) !== undefined
         ? undefined
-        : "names a service that is not there";
+        : "names a service that does not exist";
     }
     case "ca":
       return refused(configurationFault((row as CaRecord).configuration));
@@ -233,12 +233,12 @@ function referenceFault(table: string, row: unknown, tables: Tables): string | u
       const session = (row as readonly (string | undefined)[])[4];
       return session === undefined || tables.sessions.get(idKey(session)) !== undefined
         ? undefined
-        : "names a session that is not there";
+        : "names a session that does not exist";
     }
     case "preparedQueries":
       return refused(conflictOfQuery(tables, row as PreparedQuery));
     case "intentions":
-      return findIntention(tables, (row as IntentionRecord).id) && "has the ID of another";
+      return findIntention(tables, (row as IntentionRecord).id) && "has a duplicate ID";
     case "policies":
     case "roles":
     case "authMethods":
@@ -257,9 +257,9 @@ function refused(reason: string | undefined): string | undefined {
 function shapeFault(table: string, row: unknown, lastIndex: LogIndex): string | undefined {
   const shape = objects[table];
   if (shape !== undefined) {
-    if (!isRecord(row)) return "is no record";
+    if (!isRecord(row)) return "is not a record";
     const broken = invalidProperty(struct(shape), row);
-    if (broken !== undefined) return `has a wrong field ${broken}`;
+    if (broken !== undefined) return `has an invalid field ${broken}`;
     return "modifyIndex" in shape && !inOrder(row["createIndex"], row["modifyIndex"], lastIndex)
       ? "has an index out of order"
       : undefined;
@@ -268,7 +268,7 @@ function shapeFault(table: string, row: unknown, lastIndex: LogIndex): string | 
   if (items === undefined) return undefined;
   if (!Array.isArray(row) || row.length > items.length) return "is malformed";
   const broken = items.find(([, item], at) => !isValid(item, row[at]));
-  if (broken !== undefined) return `has a wrong field ${broken[0]}`;
+  if (broken !== undefined) return `has an invalid field ${broken[0]}`;
   const late = (indexItems[table] ?? []).some((at) => (row[at] as number) > lastIndex);
   return late || (table === "kv" && row[5] > row[6]) ? "has an index out of order" : undefined;
 }

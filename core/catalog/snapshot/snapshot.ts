@@ -304,7 +304,7 @@ export class SnapshotReader {
   }
 
   finish(): ReadSnapshot {
-    if (!this.#ended || this.#size > 0) throw corrupt("it ends too early or too late");
+    if (!this.#ended || this.#size > 0) throw corrupt("the snapshot is truncated or has trailing data");
     // Reaping needs the tombstones in order of age. The snapshots of this program have that order;
     // others may not.
     if (this.#buriedAt === Number.POSITIVE_INFINITY) this.#tables.kv.orderGraves();

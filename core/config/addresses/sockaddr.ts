@@ -91,7 +91,7 @@ const functions: Readonly<Record<string, readonly [texts: number, list: boolean,
 
 function functionOver(all: Addresses, name: string): TemplateFunction | undefined {
   const known = Object.hasOwn(functions, name) ? functions[name] : undefined;
-  if (known === undefined) return parseIp(name) && ((args) => (args.length === 0 ? name : fail(`${name} is no function`)));
+  if (known === undefined) return parseIp(name) && ((args) => (args.length === 0 ? name : fail(`${name} is not a function`)));
   const [textsCount, takesList, work] = known;
   const wanted = textsCount + Number(takesList);
   return (args) => {

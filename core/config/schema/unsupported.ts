@@ -45,7 +45,7 @@ export const gaps: readonly Gap[] = [
   },
   {
     keys: ["auto_config.enabled", "auto_config.authorization.enabled"],
-    missing: "servers hand out no settings for a JWT; use a join code (consul invite) or auto_encrypt",
+    missing: "servers do not issue settings for a JWT; use a join code (consul invite) or auto_encrypt",
   },
   {
     keys: ["ui_config.metrics_proxy.base_url"],
@@ -53,7 +53,7 @@ export const gaps: readonly Gap[] = [
   },
   { keys: ["peering.enabled"], missing: "cluster peering is left out; join datacenters with retry_join_wan" },
   { keys: ["cloud.resource_id"], missing: "HashiCorp's cloud platform is not supported" },
-  { keys: ["log_sublevels"], missing: "parts of the log have no levels of their own; log_level applies to all" },
+  { keys: ["log_sublevels"], missing: "log levels per subsystem are not supported; log_level applies to all" },
   {
     keys: configKeys
       .filter(({ key, status }) => key.startsWith("telemetry.circonus_") && status === "unsupported")
@@ -79,7 +79,7 @@ export const gaps: readonly Gap[] = [
     missing: "servers do not limit requests per second; set limits.rpc_rate at each agent",
   },
   { keys: ["limits.rpc_client_timeout"], missing: "has no effect; a request ends with its client, or when its server is gone" },
-  { keys: ["advertise_reconnect_timeout"], missing: "has no effect; others forget this agent after their own reconnect_timeout" },
+  { keys: ["advertise_reconnect_timeout"], missing: "has no effect; members reap this agent after their own reconnect_timeout" },
   { keys: ["server_rejoin_age_max"], missing: "has no effect; a server starts however long it was off" },
   {
     keys: [

@@ -119,7 +119,7 @@ export class Mesh {
   async #dialOne(target: Target, timeout: Millis, cancel: Cancel): Promise<ByteStream> {
     const { streams, tls } = this.#options;
     const plain = await streams.connect(target.address, { timeout, cancel, allowsHalfOpen: true });
-    const abort = (): void => plain.abort(refused("the connection was given up"));
+    const abort = (): void => plain.abort(refused("the connection was aborted"));
     cancel.addEventListener("abort", abort);
     try {
       const secure = await tls.wrap(plain, "client", this.tlsOptions(timeout));

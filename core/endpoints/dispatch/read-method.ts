@@ -155,7 +155,7 @@ function* encodedWhole(
     if (item !== undefined) reply = encodedReply(yield* encodeLong(item as never));
     yield;
   }
-  assert(reply !== undefined, "a long answer has an item");
+  assert(reply !== undefined, "a large query yields a result");
   return reply;
 }
 

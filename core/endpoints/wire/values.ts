@@ -126,7 +126,7 @@ export function encodeTime(time: EpochMillis | undefined): Bytes {
 export function timeField(fields: Fields, name: string): EpochMillis | undefined {
   const bytes = fields.bytes(name);
   if (bytes === undefined || bytes.length === 0) return undefined;
-  if (bytes.length !== timeBytes || bytes[0] !== 1) throw new Malformed(`${name} is no time`);
+  if (bytes.length !== timeBytes || bytes[0] !== 1) throw new Malformed(`${name} is not a timestamp`);
   const view = new DataView(bytes.buffer, bytes.byteOffset, timeBytes);
   const seconds = view.getBigInt64(1);
   if (seconds === 0n) return undefined;

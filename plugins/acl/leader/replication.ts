@@ -172,7 +172,8 @@ class AclCopy implements ReplicationRound<CopiedTable> {
   #tokenCommand(token: TokenRecord): AclCommand | undefined {
     const before = find(this.#options, "tokens", token.id);
     const secret = token.secret === hiddenSecret ? before?.secret : token.secret;
-    if (before?.isLocal || token.isLocal) this.#fault = `Cannot copy the token ${token.id}: a local token has its AccessorID`;
+    if (before?.isLocal || token.isLocal)
+      this.#fault = `Cannot replicate the token ${token.id}: a local token has its AccessorID`;
     else if (!secret) this.#fault = 'The replication token may not read the secrets of tokens. It needs the rule acl = "write"';
     else return this.#storing({ ...token, secret, secretHash: hashSecret(this.#options.crypto, secret) }, before);
     return undefined;

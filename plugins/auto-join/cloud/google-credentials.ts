@@ -29,7 +29,9 @@ export async function googleToken(caller: Caller, file: string | undefined): Pro
 
 /** The project that this machine runs in. */
 export function ownProject(caller: Caller): Promise<string> {
-  return fetchText(caller, metadata(caller, "project/project-id")).catch(advise("cannot tell the project. Set project_name"));
+  return fetchText(caller, metadata(caller, "project/project-id")).catch(
+    advise("cannot determine the project. Set project_name"),
+  );
 }
 
 async function grantOf({ runtime }: Caller, credentials: Json, { path, url }: { path: string; url: string }): Promise<Form> {

@@ -55,7 +55,7 @@ export async function apiServer(caller: Caller, path: string | undefined): Promi
 async function fromPod(caller: Caller): Promise<ProviderRequest> {
   const host =
     variable(caller, "KUBERNETES_SERVICE_HOST") ??
-    misconfigured("found no kubeconfig with a current-context, and this is no pod. Set kubeconfig");
+    misconfigured("found no kubeconfig with a current-context, and not running in a pod. Set kubeconfig");
   return {
     url: `https://${formatAddress({ host, port: Number(variable(caller, "KUBERNETES_SERVICE_PORT") ?? 443) })}`,
     headers: bearer(await readText(caller, `${serviceAccount}/token`)),

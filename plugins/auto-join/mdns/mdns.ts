@@ -91,7 +91,8 @@ async function openLink(runtime: Runtime, via: NetworkAddress, networks: readonl
       if (!reads.take(receivedAt, packetsPerSecondMax, packetsPerSecondMax)) return;
     receive(decodeDnsMessage(payload), from, link);
   });
-  if (socket === undefined) throw new AgentError("not-supported", { message: `the runtime ${runtime.name} has none` });
+  if (socket === undefined)
+    throw new AgentError("not-supported", { message: `the runtime ${runtime.name} has no multicast sockets` });
   link = { send: (payload, to = group) => socket.send(to, payload), close: () => socket.close() };
   return link;
 }

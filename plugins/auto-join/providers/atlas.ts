@@ -46,7 +46,7 @@ An agent also registers itself. -atlas-join is short for this entry.`,
     const datacenter = options["datacenter"] ?? context.agent?.config.datacenter ?? "dc1";
     const path = `/addresses?${new URLSearchParams({ pool: context.pool, datacenter })}`;
     const { addresses } = await call(options, context, { method: "GET", path, cancel });
-    if (!Array.isArray(addresses)) throw failure("the answer has no addresses. Is the endpoint a rendezvous server?");
+    if (!Array.isArray(addresses)) throw failure("the response has no addresses. Is the endpoint a rendezvous server?");
     return addresses;
   },
 
@@ -76,7 +76,7 @@ An agent also registers itself. -atlas-join is short for this entry.`,
 };
 
 function renewPause({ leaseTime }: JsonObject): Millis {
-  if (typeof leaseTime !== "number") throw failure("the answer has no lease. Is the endpoint a rendezvous server?");
+  if (typeof leaseTime !== "number") throw failure("the response has no lease. Is the endpoint a rendezvous server?");
   return Math.min(Math.max(leaseTime / renewalsPerLease, renewPauseMin), renewPauseMax);
 }
 

@@ -43,7 +43,7 @@ function usualRegion(caller: Caller): Promise<string> {
     async (error: unknown) =>
       variable(caller, "AWS_REGION", "AWS_DEFAULT_REGION") ??
       (await readProfile(caller, currentProfileName(caller))).region ??
-      advise("cannot tell the region. Set region")(error),
+      advise("cannot determine the region. Set region")(error),
   );
 }
 

@@ -25,7 +25,7 @@ field=servers.ip reads {"servers": [{"ip": "10.0.0.1"}, {"ip": "10.0.0.2"}]}.`,
     const addresses = values.filter((value) => typeof value === "string");
     if (addresses.length === 0 && field !== "") throw badAnswer(request, `has no strings in the field ${field}`);
     if (addresses.length === 0 && values.length > 0)
-      throw badAnswer(request, "is no list of strings. Name the field with the addresses, as in field=servers.ip");
+      throw badAnswer(request, "is not a list of strings. Name the field with the addresses, as in field=servers.ip");
     return addresses;
   },
 };

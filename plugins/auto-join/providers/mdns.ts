@@ -51,7 +51,7 @@ Anybody on the LAN can answer, so set a gossip key on a network that you share.`
     // The first server finds itself, as it does in a list of all servers. It goes on looking.
     if (self !== undefined && agent?.config.server === true) return [formatAddress(self)];
     const names = [...new Set(interfaces.map(({ name }) => name))].join(", ");
-    const message = `nobody answered for ${service} on ${names}. The others need provider=mdns too, and UDP port 5353 open`;
+    const message = `no agent responded for ${service} on ${names}. The others need provider=mdns too, and UDP port 5353 open`;
     throw new AgentError("not-found", { message });
   },
 

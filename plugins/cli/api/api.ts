@@ -126,7 +126,7 @@ export class Api {
     const response = await this.send(request);
     if (response.status !== 200) throw unexpected(response);
     this.#deniesByDefault = response.headers["x-consul-default-acl-policy"] === "deny";
-    if (response.truncated) throw new ApiError(`The answer exceeds ${request.responseBytesMax} bytes`);
+    if (response.truncated) throw new ApiError(`The response exceeds ${request.responseBytesMax} bytes`);
     return response;
   }
 
@@ -169,7 +169,7 @@ export function unexpected(response: HttpClientResponse): ApiError {
 /** A further line for an unexpected answer, or "". */
 function remedyForAnswer({ headers: { location } }: HttpClientResponse, reason: string): string {
   if (location !== undefined)
-    return `\nThe redirect to ${location} was not followed, because it may lead to another name. Check the name and -http-addr.`;
+    return `\nThe redirect to ${location} was not followed, because it may point to a different resource. Check the name and -http-addr.`;
   if (reason.includes("anonymous token lacks permission")) return `\n${giveToken}`;
   return reason.startsWith("Client sent an HTTP request to an HTTPS server") ? "\nBegin the address with https://." : "";
 }
@@ -198,7 +198,7 @@ function remedyFor(reason: string, tls: ClientSettings["tls"]): string {
 
 export function readBody(response: HttpClientResponse): ExactJson {
   const body = strictText(response.body);
-  if (body === undefined) throw new ApiError("The answer is not valid UTF-8: is this the address of a Consul agent?");
+  if (body === undefined) throw new ApiError("The response is not valid UTF-8: is this the address of a Consul agent?");
   try {
     return parseExactJson(body);
   } catch (error) {

@@ -19,7 +19,7 @@ export function agentPath(node: string, path: string): string {
 export function orExplain<Result>(what: string, work: Promise<Result>): Promise<Result> {
   const explained = work.catch((error: unknown) => {
     if (!(error instanceof ApiError && error.status === 404 && error.message.endsWith("()"))) throw error;
-    throw new CommandError(`${what}: this agent does not know the request. Name an agent of Proconsul with -http-addr.`);
+    throw new CommandError(`${what}: this agent does not support the request. Select a Proconsul agent with -http-addr.`);
   });
   return orFail(what, explained);
 }

@@ -58,7 +58,9 @@ async function run(call: ExecCall): Promise<number> {
   const job = await jobOf(call);
   checkFilters(flags);
   if (isUncleanPath(`/${withoutLeadingSlash(flags.prefix)}`))
-    throw new CommandError(`The prefix ${flags.prefix} has "//", "." or "..", and would name another one. Is a variable empty?`);
+    throw new CommandError(
+      `The prefix ${flags.prefix} has "//", "." or "..", and would resolve to a different prefix. Is a variable empty?`,
+    );
   const api = await openApi(call);
   const self = await orFail("Error querying Consul agent", api.getJson("/v1/agent/self"));
   const stop = new CancelSource();

@@ -67,7 +67,10 @@ async function switchHistory(call: Call<typeof flags>): Promise<number> {
   if (flags.all === (prefix !== "")) throw new CommandError("Error! Name the keys either by a prefix, or by -all");
   const api = await openApi(call);
   const query = prefix === "" ? { all: "" } : { prefix };
-  await orFail("Error! Failed to switch the history", flags.enable ? api.put(rulesPath, query) : api.delete(rulesPath, query));
+  await orFail(
+    "Error! Failed to configure the KV history",
+    flags.enable ? api.put(rulesPath, query) : api.delete(rulesPath, query),
+  );
   const keys = prefix === "" ? "all keys" : `keys with prefix: ${prefix}`;
   say(context, `Success! The history is ${flags.enable ? "on" : "off and purged"} for ${keys}`);
   return 0;
@@ -179,7 +182,7 @@ at the same time. "consul kv history" lists the versions.`,
     if (chosen.isDeletion) throw new CommandError(`Error! Version ${flags.version} has no value: it deleted ${key}`);
     const query = { cas: String(current?.modifyIndex ?? 0), flags: String(chosen.flags) };
     if (!(await orFail("Error! Failed writing data", writePair(api, key, chosen.value, query))))
-      throw new CommandError(`Error! Nothing was written: somebody changed ${key} just now. Look at its history again.`);
+      throw new CommandError(`Error! Nothing was written: another client changed ${key} just now. Look at its history again.`);
     say(context, `Success! Restored version ${chosen.modifyIndex} of: ${key}`);
     return 0;
   },

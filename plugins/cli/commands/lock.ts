@@ -71,7 +71,7 @@ async function run(call: LockCall): Promise<number> {
   const prefix = withoutLeadingSlash(given);
   // The keys of a lock are joined as in Consul, which would resolve these to another prefix.
   if (isUncleanPath(`/${prefix}`))
-    throw new CommandError(`The prefix ${given} has "//", "." or "..", and would lock another one. Is a variable empty?`);
+    throw new CommandError(`The prefix ${given} has "//", "." or "..", and would lock a different prefix. Is a variable empty?`);
   const { clock, processes } = context;
   if (processes === undefined) throw new CommandError("consul lock: this runtime cannot run other programs");
   // A stale read cannot tell who holds a lock.

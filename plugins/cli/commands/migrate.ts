@@ -69,7 +69,10 @@ acknowledged ones, and the two commands refuse the snapshot. With ACLs it needs 
     warnOfLaterEntries(context, trial);
     const voters = trial.meta.servers.filter(({ voter }) => voter).length;
     if (voters === 1) {
-      say(context, `Saved ${file} at index ${trial.meta.index}. This server is its own majority: stop it now, and any others.`);
+      say(
+        context,
+        `Saved ${file} at index ${trial.meta.index}. This server forms a quorum by itself: stop it now, and any others.`,
+      );
       return 0;
     }
     say(

@@ -73,5 +73,5 @@ async function urlOfHost({ context, flags: given }: Call<typeof flags>): Promise
     const own = detectAddress(4, context.host);
     if (own.kind !== "problem") return url.replace(everywhere, own.address);
   }
-  throw new CommandError("Cannot tell the rendezvous server's address for agents. Name it: -url=https://meet.example.com");
+  throw new CommandError("Cannot determine the rendezvous server's address for agents. Name it: -url=https://meet.example.com");
 }

@@ -45,7 +45,7 @@ The leader answers, so that nothing acknowledged is missing; with -stale any ser
       else await orFail("Error writing snapshot", host.writeFile(file, body));
     }
     const index = headers["x-consul-index"];
-    if (index === undefined) throw new CommandError("Error saving snapshot: the answer names no index");
+    if (index === undefined) throw new CommandError("Error saving snapshot: the response has no index");
     // Standard output may be the snapshot itself.
     (file === standardOutput ? complain : say)(context, `Saved and verified snapshot to index ${index}`);
     return 0;

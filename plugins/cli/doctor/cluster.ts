@@ -157,7 +157,8 @@ async function clock(agent: AgentReader, report: Report): Promise<void> {
     compare(self?.Config.NodeName ?? "the agent", () => agent.send("/v1/status/peers", { stale: "" })),
     ...others.slice(0, probesAtOnceMax).map(({ Name, Addr }) => compare(Name, askWithoutToken({ host: Addr, port }))),
   ]);
-  if (silent.flat().length > 0) report.notes.push(`No HTTP port told the time of ${listed(silent.flat())}. Run this there, too.`);
+  if (silent.flat().length > 0)
+    report.notes.push(`Could not reach an HTTP port to check the clock of ${listed(silent.flat())}. Run this there, too.`);
 }
 
 const certificateNames = {

@@ -73,7 +73,8 @@ export class AgentReader {
   async connect(): Promise<void> {
     const response = await this.send("/v1/status/leader");
     const isAgent = response.status === 500 || (response.status === 200 && /^"[^"]*"\s*$/.test(text(response.body)));
-    if (!isAgent) throw new Error(`This is not the answer of an agent. Check -http-addr. ${shown(unexpected(response).message)}`);
+    if (!isAgent)
+      throw new Error(`The response is not from a Consul agent. Check -http-addr. ${shown(unexpected(response).message)}`);
   }
 
   /** Resolves with any status, and rejects if there is no answer. */

@@ -37,8 +37,8 @@ export class Report {
 
   /** A check throws if an answer has another shape than an agent's. */
   attempt(check: Promise<void>): Promise<void> {
-    const fix = "Make sure that -http-addr leads to an agent, and that no proxy changes its answers.";
-    return check.catch((error: unknown) => this.warning("api", `An answer was not understood: ${shown(messageOf(error))}`, fix));
+    const fix = "Make sure that -http-addr leads to an agent, and that no proxy changes its responses.";
+    return check.catch((error: unknown) => this.warning("api", `Failed to parse a response: ${shown(messageOf(error))}`, fix));
   }
 }
 

@@ -58,7 +58,7 @@ export async function createLockSession(api: Api, clock: Clock, { name, node, be
     async create(extend, fields) {
       const body = JSON.stringify({ Name: name, Node: node, Behavior: behavior, ...fields });
       const id = fieldsOf(readBody(await extend(() => put("create", ttlDefault, body))))["ID"];
-      if (typeof id !== "string") throw new ApiError("the answer names no session");
+      if (typeof id !== "string") throw new ApiError("the response has no session ID");
       return id;
     },
     renew: (extend, id, timeout) => hedge(clock, ended, () => extend(() => put(`renew/${id}`, timeout))),

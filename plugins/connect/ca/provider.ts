@@ -144,7 +144,7 @@ export class CaProvider {
       logger.log("info", ca.root.id === before?.root.id ? "CA updated" : "CA has a new root", { root: ca.root.id });
       return;
     }
-    throw rejected("Cannot change the CA, because others keep changing it. Try again");
+    throw rejected("Cannot change the CA, because concurrent requests keep changing it. Try again");
   }
 
   #found(configuration: CaConfiguration): Promise<CaFields> {
@@ -162,7 +162,7 @@ export class CaProvider {
 
 function uninitialised(): AgentError {
   return rejected(
-    "CA is uninitialized and unable to sign certificates yet: the primary datacenter has not signed for this one. " +
+    "CA is uninitialized and unable to sign certificates yet: the primary datacenter has not signed this datacenter's intermediate certificate. " +
       "The leader's log says why",
   );
 }

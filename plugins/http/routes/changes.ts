@@ -189,7 +189,7 @@ async function* piecesOf(
     const turns = new Turns(clock);
     for (let piece = body.next(); piece !== "sent"; piece = body.next()) {
       if (reader.cancel.aborted) return;
-      if (piece === "dropped") throw new Error("Ended a stream of changes, because too many large answers are unread");
+      if (piece === "dropped") throw new Error("Ended a stream of changes, because too many large responses are unread");
       yield piece;
       if (turns.over) await turns.next();
     }

@@ -56,7 +56,7 @@ async function transact(context: ApiContext, request: HttpRequest): Promise<Http
   if (isReadOnly(ops)) return read(context, request, ops, pretty);
   const result = await agent.store.write({ kind: "txn", ops, now: agent.store.now() }, parseWriteOptions(request, agent));
   if (result.kind === "rejected") throw rejected(result.message);
-  if (result.kind !== "txn") throw rejected("the transaction gave no result");
+  if (result.kind !== "txn") throw rejected("the transaction returned no result");
   if (result.isCut === true) throw rejected(cutMessage);
   return jsonReply(outcomeJson(result, undefined), pretty, result.errors.length > 0 ? 409 : 200);
 }

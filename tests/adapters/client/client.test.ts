@@ -16,7 +16,7 @@ describe("proconsul/client", () => {
 
   for (const name of caseNames) it(name, () => runCase(name, agent.url!));
 
-  it("moves a watch and a registration from an agent that stops to another", async () => {
+  it("proconsul/client moves a watch and a registration to another agent when the first one stops", async () => {
     const first = await createAgent({ config: { node_name: "first", server: false, retry_join: [agent.joinAddress] } });
     const consul = createClient({ address: [first.url!, agent.url!], timeout: waitLimit, onError() {} });
     await using _registration = await consul.register({ name: "moving", address: "10.0.0.1", ttl: 300 });

@@ -45,7 +45,7 @@ function behindCable(address: string, isCut: () => boolean, options?: ClientOpti
 }
 
 const cases: Record<string, (consul: Client, address: string) => Promise<void>> = {
-  async "stores text, JSON, bytes and nothing, under any name"({ kv }) {
+  async "proconsul/client KV stores text, JSON, bytes and empty values, also under keys with special characters"({ kv }) {
     const odd = "values/ü ?#%2F&+";
     await kv.put(odd, "价格 🚀");
     await kv.put("values/json", { a: [1] });
@@ -60,14 +60,14 @@ const cases: Record<string, (consul: Client, address: string) => Promise<void>> 
     same([await kv.get(odd), await kv.list("values/")], [undefined, []]);
   },
 
-  async "compares and sets, and loses no concurrent update"({ kv }) {
+  async "proconsul/client KV honours cas, and kv.update loses no concurrent update"({ kv }) {
     same([await kv.put("count", 0, { cas: 0 }), await kv.put("count", 9, { cas: 0 })], [true, false]);
     await Promise.all([1, 2, 4].map((step) => kv.update("count", (entry) => entry!.json<number>() + step)));
     const { text, index } = (await kv.get("count"))!;
     same([text, await kv.delete("count", { cas: index - 1 }), await kv.delete("count", { cas: index })], ["7", false, true]);
   },
 
-  async "names each failure by a code"(consul) {
+  async "proconsul/client reports invalid paths, unknown datacenters and missing instances by error code"(consul) {
     same(await codeOf(consul.kv.put("", "")), "invalid");
     for (const path of ["/v1/kv/a//b", "/v1/kv/../agent/self", "/v1/kv/a/%2E", "/v1/kv/a\\b", "/v1/kv/a#b"])
       same(await codeOf(consul.request(path)), "invalid");
@@ -79,14 +79,14 @@ const cases: Record<string, (consul: Client, address: string) => Promise<void>> 
     same(await codeOf(consul.service("nothing").pick()), "no-instance");
   },
 
-  async "reads, writes and watches past a dead agent"(_, address) {
+  async "proconsul/client reads, writes and watches through the next address when the first agent is down"(_, address) {
     const fresh = () => connect({ address: [deadAddress, address] }).kv;
     same(await fresh().put("past", "dead", { cas: 0 }), true);
     same((await fresh().get("past"))?.text, "dead");
     same((await until(fresh().watch("past"), () => true))?.text, "dead");
   },
 
-  async "watches a key come and go, and ends in the middle of a query"({ kv }) {
+  async "proconsul/client kv.watch yields a key's creation and deletion, and can end during a blocking query"({ kv }) {
     const watch = kv.watch("door");
     same(await watch.next(), { done: false });
     same((await Promise.all([watch.next(), kv.put("door", "open")]))[0].value?.text, "open");
@@ -94,7 +94,7 @@ const cases: Record<string, (consul: Client, address: string) => Promise<void>> 
     same(await Promise.all([watch.next(), watch.return()]), [{ done: true }, { done: true }]);
   },
 
-  async "gets the state that was written while its watch was cut off"({ kv }, address) {
+  async "proconsul/client kv.watchList retries and yields what was written while it was disconnected"({ kv }, address) {
     let failures = 0;
     let isCut = false;
     const watch = behindCable(address, () => isCut && failures < 2, { onError: () => failures++ }).kv.watchList("cut/");
@@ -104,7 +104,7 @@ const cases: Record<string, (consul: Client, address: string) => Promise<void>> 
     same([(await until(watch, () => true))[0]?.text, failures], ["last", 2]);
   },
 
-  async "keeps an instance registered, with the health that its check says"(consul) {
+  async "proconsul/client register() reports its check's result and re-registers an instance that was removed"(consul) {
     let isWell = true;
     const instance = { address: "::1", port: 80, tags: ["a", "b"], meta: { v: "2" } };
     const { id, deregister } = await consul.register({ name: "web", ...instance, ttl: 300, check: () => isWell });
@@ -120,7 +120,7 @@ const cases: Record<string, (consul: Client, address: string) => Promise<void>> 
     same(id in (await consul.request<object>("/v1/agent/services")), false);
   },
 
-  async "finds instances by tags and filters, at the address of their node"(consul) {
+  async "proconsul/client service() selects instances by tags or filter, and defaults to the node's address"(consul) {
     const register = (port: number, tags: string[]) => consul.register({ name: "db", port, tags, ttl: waitLimit });
     const registrations = [await register(1, ["a"]), await register(2, ["a", "b"])];
     await until(consul.service("db").watch(), ({ length }) => length === 2);
@@ -132,7 +132,7 @@ const cases: Record<string, (consul: Client, address: string) => Promise<void>> 
     for (const { deregister } of registrations) await deregister();
   },
 
-  async "gives a lock to one after the other, with rising fences, and leaves no session"(consul) {
+  async "proconsul/client lock() runs holders one at a time with rising fencing tokens, and leaves no session"(consul) {
     const steps: number[] = [];
     const work = (value: string) => async (_: AbortSignal, fence: number) => {
       steps.push(fence);
@@ -149,7 +149,7 @@ const cases: Record<string, (consul: Client, address: string) => Promise<void>> 
     );
   },
 
-  async "holds a lock until cancelled work has settled, and frees it when the work throws"(consul) {
+  async "proconsul/client lock() stays held until cancelled work settles, and is released when the work throws"(consul) {
     const cancel = new AbortController();
     const tryOnce = () => codeOf(consul.lock("once", () => {}, { ...lasting, wait: 0 }));
     const work = async (signal: AbortSignal) => {
@@ -161,12 +161,15 @@ const cases: Record<string, (consul: Client, address: string) => Promise<void>> 
     same(await tryOnce(), "no error");
   },
 
-  async "aborts a holder whose key is deleted"(consul) {
+  async "proconsul/client lock() aborts the holder with lock-lost when its key is deleted"(consul) {
     const work = (signal: AbortSignal) => consul.kv.delete("deleted").then(() => aborted(signal));
     same(await codeOf(consul.lock("deleted", work, lasting)), "lock-lost");
   },
 
-  async "aborts a holder that is cut off before the next begins, even if its session is destroyed"(consul, address) {
+  async "proconsul/client lock() aborts a disconnected holder whose session is destroyed before the next starts"(
+    consul,
+    address,
+  ) {
     let isCut = false;
     let seenByNext: unknown;
     const work = async (signal: AbortSignal, fence: number) => {

@@ -10,7 +10,7 @@ async function rowOf(name: string, settings: string): Promise<string | undefined
 }
 
 describe("the startup banner", () => {
-  it("names the release of Proconsul beside that of Consul", async () => {
+  it("the startup banner shows both the Consul and the Proconsul version", async () => {
     assert.deepEqual([await rowOf("Version", ""), await rowOf("Proconsul", "")], ["'1.21.4'", `'${proconsulVersion}'`]);
   });
 
@@ -27,7 +27,7 @@ describe("the startup banner", () => {
     ['addresses { http = "unix:///run/consul.sock" }', "/ui/ at unix:///run/consul.sock"],
     ['addresses { http = "unix:///run/consul.sock" } ports { https = 8501 }', "https://127.0.0.1:8501/ui/"],
   ] as const) {
-    it(`shows ${location ?? "no web UI"} for: ${settings || "-dev"}`, async () => {
+    it(`the startup banner shows ${location ?? "no web UI"} for: ${settings || "-dev"}`, async () => {
       assert.equal(await rowOf("Web UI", settings), location);
     });
   }

@@ -4,8 +4,8 @@ import { assert, describe, it } from "../../support/harness.ts";
 
 const http = "http://127.0.0.1/health";
 
-describe("a definition that a program gives", () => {
-  it("means the same in the spellings of files, of JavaScript and of HTTP bodies", () => {
+describe("parseService and parseCheck", () => {
+  it("parseService accepts snake_case, camelCase and PascalCase keys alike", () => {
     const forms: readonly object[] = [
       { name: "web", check: { http, interval: "1.5s", failures_before_critical: 2 } },
       { name: "web", checks: [{ http: new URL(http), interval: 1500, failuresBeforeCritical: 2, notes: undefined }] },
@@ -15,12 +15,12 @@ describe("a definition that a program gives", () => {
       assert.deepEqual(parseService(form).checks, [checkDefinition({ http, interval: 1500, failuresBeforeCritical: 2 })]);
   });
 
-  it("keeps the keys of maps as they are", () => {
+  it("parseService leaves the spelling of meta keys unchanged", () => {
     const meta = { a_b: "1", aB: "2" };
     assert.deepEqual(parseService({ name: "web", meta }).meta, meta);
   });
 
-  it("is copied, so that a later change has no effect", () => {
+  it("parseService copies its input, so that a later mutation has no effect", () => {
     const tags = ["v1"];
     const service = parseService({ name: "web", tags });
     tags.push("v2");
@@ -28,25 +28,25 @@ describe("a definition that a program gives", () => {
   });
 
   const refused: readonly (readonly [string, unknown, RegExp])[] = [
-    ["no object", "web", /must be an object/],
+    ["a definition that is not an object", "web", /must be an object/],
     ["a misspelt key", { prot: 80 }, /unknown key "prot"/],
-    ["a misspelt key further down", { connect: { sidecar_service: { check: { intervall: 1 } } } }, /check\.intervall"/],
+    ["a misspelt nested key", { connect: { sidecar_service: { check: { intervall: 1 } } } }, /check\.intervall"/],
     ["two spellings of a key", { enable_tag_override: true, enableTagOverride: false }, /"enableTagOverride"/],
     ["a key without effect", { partition: "east" }, /"partition" has no effect/],
     ["an unknown kind", { kind: "proxy" }, /unknown kind "proxy"/],
     ["a wrong type", { port: "80" }, /'port' expected type 'int'/],
     ["a duration without a unit", { check: { ttl: "10" } }, /ttl: invalid duration/],
-    ["a number that is none", { port: Number.NaN }, /"port" is NaN/],
+    ["NaN", { port: Number.NaN }, /"port" is NaN/],
     ["a function", { check: () => true }, /"check" is of the type Function/],
     ["a Map", { meta: new Map([["a", "b"]]) }, /"meta" is of the type Map/],
   ];
   for (const [flaw, given, message] of refused) {
-    it(`is refused for ${flaw}`, () => {
+    it(`parseService rejects ${flaw}`, () => {
       assert.throws(() => parseService(given as GivenService), { code: "bad-request", message });
     });
   }
 
-  it("of a check is read in the same way", () => {
+  it("parseCheck accepts snake_case keys and duration strings, and rejects an unknown key", () => {
     assert.deepEqual(
       parseCheck({ name: "a", service_id: "web", ttl: "1m" }),
       checkDefinition({ name: "a", serviceId: "web", ttl: 60_000 }),

@@ -74,7 +74,7 @@ export function createSite(address: string, options: FetchClientOptions = {}) {
 }
 
 export const cases: Record<string, (site: ReturnType<typeof createSite>, address: string) => Promise<void>> = {
-  async "spreads calls by weight, and follows the health of instances"({ start, list, count, reaches }) {
+  async "consul.fetch balances requests by weight and skips critical instances"({ start, list, count, reaches }) {
     const heavy = await start("weighed", "heavy", { Weights: { Passing: 3, Warning: 1 } });
     const weak = await start("weighed", "weak", { Weights: { Passing: 9, Warning: 1 }, Status: "warning" });
     await start("weighed", "sick", { Status: "critical" });
@@ -83,7 +83,7 @@ export const cases: Record<string, (site: ReturnType<typeof createSite>, address
     await reaches("http://weighed/", "no-instance");
   },
 
-  async "sends nothing to a name that is no service"({ consul, list }) {
+  async "consul.fetch rejects unknown services, invalid URLs and malformed instance addresses"({ consul, list }) {
     assert.equal(await codeOf(consul.fetch("http://localhost/")), "unknown-service");
     for (const url of ["/path", "http://web:80a/", "http://web:81/", "ftp://web/", "http://a:b@web/", "https://web/"])
       assert.equal(await codeOf(consul.fetch(url)), "invalid", url);
@@ -91,7 +91,7 @@ export const cases: Record<string, (site: ReturnType<typeof createSite>, address
     assert.equal(await codeOf(consul.fetch("http://odd/")), "no-instance");
   },
 
-  async "repeats a POST only if it found no connection, and a GET also if it arrived"({ consul, start, said }) {
+  async "consul.fetch retries a POST only if it could not connect, and a GET also after it was sent"({ consul, start, said }) {
     (await start("half", "dead", { Weights: { Passing: 100, Warning: 1 } })).kill();
     await start("half", "echo", {}, (request, response) => request.pipe(response));
     assert.equal(await said(new Request("http://half/", { method: "POST", body: "once" })), "once");
@@ -115,13 +115,18 @@ export const cases: Record<string, (site: ReturnType<typeof createSite>, address
     await assert.rejects(consul.fetch("http://half/", { headers: { "a b": "c" } }), TypeError);
   },
 
-  async "ejects an instance after five errors in a row"({ start, count }) {
+  async "consul.fetch ejects an instance after five consecutive errors"({ start, count }) {
     await start("flaky", "good");
     await start("flaky", "bad", {}, (_, response) => response.writeHead(500).end("bad"));
     assert.deepEqual(await count("http://flaky/", 40), { good: 35, bad: 5 });
   },
 
-  async "splits 90 to 10 between subsets, within 2 points"({ start, configure, count, reaches }) {
+  async "consul.fetch follows a service-splitter's 90:10 split between subsets, and a change of the split"({
+    start,
+    configure,
+    count,
+    reaches,
+  }) {
     for (const version of ["v1", "v2"]) await start("shop", version, { Meta: { version } });
     await configure("service-defaults", "shop", { Protocol: "http" });
     const subset = (version: string) => ({ Filter: `Service.Meta.version == ${version}` });
@@ -141,7 +146,7 @@ export const cases: Record<string, (site: ReturnType<typeof createSite>, address
     await reaches("http://shop/", "v2");
   },
 
-  async "routes by path, header, parameter and method, with rewrites, retries and time limits"(site) {
+  async "consul.fetch follows a service-router's matches, prefix rewrites, retries and timeouts"(site) {
     const { consul, start, configure, said } = site;
     let tries = 0;
     for (const name of ["front", "admin"]) await start(name, name);
@@ -170,7 +175,11 @@ export const cases: Record<string, (site: ReturnType<typeof createSite>, address
     await assert.rejects(get("/slow"), /RequestTimeout of 20 ms/);
   },
 
-  async "follows a redirect of a resolver, and fails over past a datacenter that is away"({ start, configure, said }) {
+  async "consul.fetch follows a service-resolver's redirect, and fails over past an unreachable datacenter"({
+    start,
+    configure,
+    said,
+  }) {
     const main = await start("main", "main");
     await start("spare", "spare");
     await configure("service-resolver", "main", { Failover: { "*": { Service: "spare", Datacenters: ["nowhere", "dc1"] } } });
@@ -180,7 +189,7 @@ export const cases: Record<string, (site: ReturnType<typeof createSite>, address
     assert.equal(await said("http://alias/"), "spare");
   },
 
-  async "calls the mesh with mutual TLS, and never without"({ consul, start, list }, address) {
+  async "consul.fetch calls mesh services with mutual TLS and never falls back to plaintext"({ consul, start, list }, address) {
     const options = { consul: { address, timeout: waitLimit, onError() {} }, address: "127.0.0.1" };
     await using server = await serve("vault", (_request, caller) => new Response(caller.service), options);
     const plain = await start("legacy", "legacy");
@@ -200,7 +209,7 @@ export const cases: Record<string, (site: ReturnType<typeof createSite>, address
     assert.equal(await web.said("https://vault/"), "web");
   },
 
-  async "registers a server of node:http, and deregisters it before it closes"({ consul, reaches }) {
+  async "consul.register registers a node:http server and deregisters it before it closes"({ consul, reaches }) {
     const server = createServer((_, response) => response.end("hello")).listen(0, "127.0.0.1");
     const { id } = await consul.register(server, { name: "greeter" });
     await reaches("http://greeter/", "hello");

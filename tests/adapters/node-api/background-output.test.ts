@@ -3,9 +3,9 @@ import { type Bytes, text } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
-describe("a flood of output", () => {
+describe("BackgroundOutput with a burst of lines", () => {
   for (const moment of ["a moment later", "at the end", "at a crash"]) {
-    it(`takes few writes, and is complete ${moment}`, async () => {
+    it(`BackgroundOutput batches a burst of lines and writes all of them ${moment}`, async () => {
       const clock = new VirtualClock();
       const writes: string[] = [];
       const write = (bytes: Bytes): number => {
@@ -24,8 +24,8 @@ describe("a flood of output", () => {
   }
 });
 
-describe("an empty text", () => {
-  it("does not hold up the texts after it", () => {
+describe("BackgroundOutput with an empty string", () => {
+  it("BackgroundOutput keeps writing after an empty string", () => {
     let written = "";
     const write = (bytes: Bytes): number => {
       written += text(bytes);

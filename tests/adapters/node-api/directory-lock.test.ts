@@ -45,7 +45,7 @@ describe("the lock of a data directory", () => {
   const take = (path: string, fileSystem: FileSystem = nodeFileSystem) =>
     lockDirectory(path, { clock, fileSystem, onTakenOver: () => {} });
 
-  it("goes to one of many that want it at once, also where the file system has no links", () =>
+  it("lockDirectory grants the lock to exactly one concurrent caller, also without hard links", () =>
     inTemporary(async (directory) => {
       for (const fileSystem of [nodeFileSystem, failing("link", "EPERM"), failing("link", "ENOTSUP")]) {
         const path = join(directory, "lock");
@@ -59,7 +59,7 @@ describe("the lock of a data directory", () => {
       }
     }));
 
-  it("that is being written by another process is waited for, and not taken over", () =>
+  it("lockDirectory does not take over a lock file that another process is still writing", () =>
     inTemporary(async (directory) => {
       const path = join(directory, "lock");
       await writeFile(path, "");
@@ -69,7 +69,7 @@ describe("the lock of a data directory", () => {
       await assert.rejects(waiting, { code: "storage-failed", message: new RegExp(`in use by process ${process.ppid} `) });
     }));
 
-  it("of a process that is ending is waited for, and taken from one whose parent never asks how it ended", () =>
+  it("lockDirectory waits for an exiting holder and takes over from a zombie process", () =>
     inTemporary(async (directory) => {
       const path = join(directory, "lock");
       for (const script of ["sleep 0.3 & echo $!; wait", "true & echo $!; exec sleep 5"]) {
@@ -81,7 +81,7 @@ describe("the lock of a data directory", () => {
       }
     }));
 
-  it("of another container is left alone as long as somebody lives there, and taken over afterwards", () =>
+  it("lockDirectory takes over another container's lock only after its liveness socket closes", () =>
     inTemporary(async (directory) => {
       const path = join(directory, "lock");
       const other = await openLivenessSocket(directory, nodeFileSystem);
@@ -98,7 +98,7 @@ describe("the lock of a data directory", () => {
       assert.deepEqual(await readdir(directory), []);
     }));
 
-  it("names no liveness socket that is elsewhere", () =>
+  it("lockDirectory does not delete an unrelated file that a stale lock names as its liveness socket", () =>
     inTemporary(async (directory) => {
       const path = join(directory, "lock");
       await writeFile(join(directory, "precious"), "x");
@@ -109,7 +109,7 @@ describe("the lock of a data directory", () => {
       assert.deepEqual(await readdir(directory), ["precious"]);
     }));
 
-  it("is not removed by who lost it", () =>
+  it("releasing the data directory lock keeps a lock file that another process has taken over", () =>
     inTemporary(async (directory) => {
       const path = join(directory, "lock");
       const lock = await take(path);
@@ -120,7 +120,7 @@ describe("the lock of a data directory", () => {
 });
 
 describe("a data directory", () => {
-  it("where directories cannot be synced is used as it is, and one whose disk fails is not", () =>
+  it("NodeFileStore.put tolerates unsupported directory fsync, but fails on EIO", () =>
     inTemporary(async (directory) => {
       for (const code of ["EINVAL", "EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EBADF", "EISDIR"]) {
         const files = new NodeFileStore(directory, [], failing("sync", code));
@@ -131,7 +131,7 @@ describe("a data directory", () => {
       await assert.rejects(files.put("x", utf8("x")), { code: "storage-failed", message: /input\/output error/ });
     }));
 
-  it("with pipes, devices, folders and circles where files belong says so, and does not wait or read forever", () =>
+  it("NodeFileStore rejects pipes, devices and symlink loops instead of hanging", () =>
     inTemporary(async (directory) => {
       const log = new NodeDirectory(directory);
       const files = new NodeFileStore(directory, []);
@@ -141,8 +141,8 @@ describe("a data directory", () => {
       await symlink("..", join(directory, "up"));
       await mkdir(join(directory, "folder"));
       for (const name of ["pipe", "device"]) {
-        await assert.rejects(log.open(name, "read"), { code: "storage-failed", message: /it is no plain file/ });
-        await assert.rejects(files.get(name), { code: "storage-failed", message: /it is no plain file/ });
+        await assert.rejects(log.open(name, "read"), { code: "storage-failed", message: /it is not a regular file/ });
+        await assert.rejects(files.get(name), { code: "storage-failed", message: /it is not a regular file/ });
         await assert.rejects(files.append(name, utf8("x")), { code: "storage-failed" });
       }
       await assert.rejects(files.get("circle"), { code: "storage-failed", message: /too many levels of symbolic links/ });
@@ -153,7 +153,7 @@ describe("a data directory", () => {
       assert.equal(text((await files.get("device")) ?? utf8("")), "x");
     }));
 
-  it("works beside folders that its user may not read, such as lost+found", () =>
+  it("NodeFileStore works beside unreadable directories such as lost+found", () =>
     inTemporary(async (directory) => {
       for (const folder of ["lost+found", "services", "services/private"]) await mkdir(join(directory, folder));
       const read: string[] = [];
@@ -170,7 +170,7 @@ describe("a data directory", () => {
       await assert.rejects(files.list("services/private/"), /permission denied/);
     }));
 
-  it("loses the unfinished files of killed agents in the folders that are used, and no other file", () =>
+  it("NodeFileStore removes only its own leftover temporary files, and only in directories that it uses", () =>
     inTemporary(async (directory) => {
       for (const folder of ["services", "backup"]) await mkdir(join(directory, folder));
       const others = ["backup/a.proconsul-1-2.tmp", "report.2026-12.tmp", "services/b"];

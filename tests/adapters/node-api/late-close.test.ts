@@ -14,11 +14,11 @@ function bind(refused: readonly number[]) {
 }
 
 describe("a datagram socket at all addresses", () => {
-  it("waits for the port if its own probe is closed late", async () => {
+  it("binding UDP to 0.0.0.0 retries while its own probe socket still holds the port", async () => {
     assert.equal((await bind([2, 3])).local.port, 8301);
   });
 
-  it("fails if another program has the port", async () => {
+  it("binding UDP to 0.0.0.0 fails with address-in-use if another program has the port", async () => {
     await assert.rejects(bind([1]), { code: "address-in-use" });
   });
 });

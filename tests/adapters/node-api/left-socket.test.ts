@@ -6,7 +6,7 @@ import { after } from "node:test";
 import { removeLeftSocket } from "../../../adapters/node-api/stale-socket.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
-describe("the socket of a process that ended", () => {
+describe("stale Unix sockets", () => {
   const folder = mkdtempSync(join(tmpdir(), "proconsul-"));
   after(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -24,7 +24,7 @@ describe("the socket of a process that ended", () => {
     await close(server);
   };
 
-  it("is removed, and the path can be used again", async () => {
+  it("removeLeftSocket removes a stale Unix socket, so that its path can be reused", async () => {
     const path = join(folder, "left");
     await leave(path);
     await assert.rejects(listen(path), { code: "EADDRINUSE" });
@@ -33,7 +33,7 @@ describe("the socket of a process that ended", () => {
     assert.equal(await removeLeftSocket(path), false);
   });
 
-  it("is not one where somebody listens, nor a plain file", async () => {
+  it("removeLeftSocket keeps a listening Unix socket and a regular file", async () => {
     const [path, plain] = [join(folder, "live"), join(folder, "plain")];
     const server = await listen(path);
     writeFileSync(plain, "kept");
@@ -43,7 +43,7 @@ describe("the socket of a process that ended", () => {
     await close(server);
   });
 
-  it("is removed once when several processes try at the same time", async () => {
+  it("removeLeftSocket succeeds for exactly one of several concurrent callers", async () => {
     const path = join(folder, "raced");
     await leave(path);
     const removed = await Promise.all(Array.from({ length: 8 }, () => removeLeftSocket(path)));

@@ -4,7 +4,7 @@ import { concat } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 describe("the tail of a command's output", () => {
-  it("is the last bytes of everything added, however it was cut", () => {
+  it("OutputTail keeps the last bytes and counts all of them, for any chunking", () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 30 })), fc.nat(40), (chunks, bytesMax) => {
         const tail = new OutputTail(bytesMax);

@@ -22,7 +22,7 @@ async function gone(pid: number): Promise<void> {
 }
 
 describe("output after the end of a command", () => {
-  it("is passed on to its last byte, however long whoever takes it is busy with the first", async () => {
+  it("processes.start delivers all output of an exited command, however slow the consumer is", async () => {
     const clock = new VirtualClock();
     let go = (): void => {};
     const free = new Promise<void>((resolve) => {
@@ -52,7 +52,7 @@ describe("output after the end of a command", () => {
     assert.equal(bytes, 100_005);
   });
 
-  it("of a child that was left behind and is silent is not waited for", async () => {
+  it("processes.start reports the exit although a silent orphaned child keeps the output open", async () => {
     const clock = new VirtualClock();
     let printed = "";
     const running = createProcesses(clock, new Shortages(clock, silent)).start({

@@ -15,14 +15,14 @@ import { VirtualClock } from "../../support/virtual-clock.ts";
 
 const failure = (code: string): Error => Object.assign(new Error(`${code}: planted`), { code });
 
-describe("a shortage", () => {
+describe("file descriptor exhaustion", () => {
   const setUp = () => {
     const clock = new VirtualClock();
     const told: string[] = [];
     return { clock, told, shortages: new Shortages(clock, { log: (level, message) => void told.push(`${level} ${message}`) }) };
   };
 
-  it("is waited for, and the log tells of it once", async () => {
+  it("file operations are retried on EMFILE until they succeed, with one log line for all", async () => {
     const { clock, told, shortages } = setUp();
     const spare = new Promise<void>((resolve) => void clock.after(30_000, resolve));
     let isOver = false;
@@ -40,7 +40,7 @@ describe("a shortage", () => {
     assert.equal(told.length, 1);
   });
 
-  it("that does not pass is an error in the end", async () => {
+  it("a file operation fails when ENFILE lasts beyond the retry timeout", async () => {
     const { clock, shortages } = setUp();
     const act = assert.rejects(
       shortages.outlast(() => Promise.reject(failure("ENFILE")), 5_000),
@@ -50,7 +50,7 @@ describe("a shortage", () => {
     await act;
   });
 
-  it("is no other error: that one is told at once", async () => {
+  it("the retry on file descriptor exhaustion rethrows other errors, such as EACCES, at once", async () => {
     const { shortages } = setUp();
     await assert.rejects(
       shortages.outlast(() => Promise.reject(failure("EACCES"))),
@@ -58,7 +58,7 @@ describe("a shortage", () => {
     );
   });
 
-  it("ends neither the log nor snapshots nor small files", async () => {
+  it("the Raft log, snapshot store and file store keep working through intermittent EMFILE", async () => {
     const directory = await mkdtemp(join(tmpdir(), "proconsul-shortage-"));
     let calls = 0;
     /** Every second file finds no descriptor at first. */

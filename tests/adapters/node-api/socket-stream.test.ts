@@ -10,8 +10,8 @@ function readFailing(error: Error): Promise<unknown> {
   return read;
 }
 
-describe("a stream above another, as with TLS", () => {
-  it("names the connection once in a failure", async () => {
+describe("nested socket streams, as with TLS", () => {
+  it("SocketStream names the connection only once in an error from a nested stream", async () => {
     await assert.rejects(readFailing(new Error("broken")).catch(readFailing), { message: "read tcp a:1->b:2: read: broken" });
   });
 });

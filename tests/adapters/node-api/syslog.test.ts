@@ -4,7 +4,7 @@ import { NotifySocket } from "../../support/notify-socket.ts";
 import { temporaryFolder } from "../../support/system.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
-it("a line for the log daemon has the form of Go's log/syslog", async () => {
+it("writeToSyslog uses the format of Go's log/syslog, and throws when the daemon is gone", async () => {
   const daemon = new NotifySocket(`@${temporaryFolder()}`);
   writeToSyslog(new VirtualClock(), { priority: 134, message: "agent: started" }, daemon.path);
   assert.equal(await daemon.next(), `<134>Nov 14 22:13:20 consul[${process.pid}]: agent: started\n`);

@@ -45,7 +45,7 @@ async function dialled(
 }
 
 describe("a connection to a name with several addresses", () => {
-  it("leaves a slow address its time, while another family fails", async () => {
+  it("dial falls back to IPv4 at once when IPv6 is refused, and waits for the slow connection", async () => {
     assert.deepEqual(await dialled({ "2001:db8::1": "refuses", "10.0.0.1": 4_000 }, { timeout: 5_000 }), [
       "0 try 2001:db8::1",
       "0 try 10.0.0.1",
@@ -53,7 +53,7 @@ describe("a connection to a name with several addresses", () => {
     ]);
   });
 
-  it("tries the other family beside one that is silent", async () => {
+  it("dial also tries IPv4 when IPv6 has not responded for 300 ms", async () => {
     assert.deepEqual(await dialled({ "2001:db8::1": "silent", "10.0.0.1": 10 }, { timeout: 5_000 }), [
       "0 try 2001:db8::1",
       "300 try 10.0.0.1",
@@ -61,14 +61,14 @@ describe("a connection to a name with several addresses", () => {
     ]);
   });
 
-  it("gives each address of a family its share of the time", async () => {
+  it("dial divides the timeout among the addresses of one family", async () => {
     const addresses = { "10.0.0.1": "silent", "10.0.0.2": "silent", "10.0.0.3": 10 } as const;
     const expected = ["0 try 10.0.0.1", "3000 try 10.0.0.2", "6000 try 10.0.0.3", "6010 connected 10.0.0.3"];
     assert.deepEqual(await dialled(addresses, { timeout: 9_000 }), expected);
     assert.deepEqual(await dialled(addresses, { timeout: 30_000, waitMax: 9_000 }), expected);
   });
 
-  it("fails in time, with the reason of the first address", async () => {
+  it("dial fails at the timeout with the error of the first address", async () => {
     assert.deepEqual(await dialled({ "10.0.0.1": "refuses", "10.0.0.2": "silent" }, { timeout: 1_000 }), [
       "0 try 10.0.0.1",
       "0 try 10.0.0.2",

@@ -42,7 +42,7 @@ const ok = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";
 const farExample = "0b6661722e6578616d706c650051";
 
 describe("a request through a proxy", () => {
-  it("names the whole URL to a proxy for HTTP, and who asks", async () => {
+  it("the HTTP client sends the absolute URL and Proxy-Authorization to an HTTP proxy", async () => {
     const { said, result } = await through("http://me:secret@", [ok]);
     assert.match(
       said[0] ?? "",
@@ -51,19 +51,19 @@ describe("a request through a proxy", () => {
     assert.equal(result, "ok");
   });
 
-  it("lets a SOCKS proxy resolve the name, and then speaks to the server", async () => {
+  it("the HTTP client lets a SOCKS5 proxy resolve the host name, then sends its request through it", async () => {
     const { said, result } = await through("socks5://", [[5, 0], [5, 0, 0, 1, 10, 0, 0, 1, 0, 80], ok]);
     assert.deepEqual(said.slice(0, 2), ["050100", `05010003${farExample}`]);
     assert.match(said[2] ?? "", /^GET \/a HTTP\/1\.1\r\nHost: far\.example:81\r\n/);
     assert.equal(result, "ok");
   });
 
-  it("tells a SOCKS proxy who asks, if the proxy wants to know", async () => {
+  it("the HTTP client sends user name and password to a SOCKS5 proxy that requires them", async () => {
     const { said } = await through("socks5h://me:pw@", [[5, 2], [1, 0], [5, 0, 0, 3, 1, 97, 0, 80], ok]);
     assert.deepEqual(said.slice(0, 3), ["05020002", "01026d65027077", `05010003${farExample}`]);
   });
 
-  it("fails with the proxy's reason", async () => {
+  it("the HTTP client reports a SOCKS5 proxy's connection and authentication errors", async () => {
     const refusal = 'Get "http://far.example:81/a": socks connect tcp far.example:81: ';
     assert.equal(
       (

@@ -46,7 +46,7 @@ describe("a log file", () => {
     ["log/.hidden", "-1700000000000000000.hidden"],
   ];
   for (const [path, name] of names) {
-    it(`${path} is named ${name}`, async () => {
+    it(`LogFile with the path ${path} writes to ${name}`, async () => {
       const { file, files } = await scene({ path });
       file.write("a line");
       await file.flushed();
@@ -54,14 +54,14 @@ describe("a log file", () => {
     });
   }
 
-  it("is restarted at each start, and leaves what was there alone", async () => {
+  it("LogFile creates a new file at startup and leaves existing files unchanged", async () => {
     const { file, files } = await scene({ files: { "log/my.txt": "old", "log/my-1.txt": "older" }, maxFiles: -1 });
     file.write("new");
     await file.flushed();
     assert.deepEqual(await files(), { "my-1.txt": "older", "my-1700000000000000000.txt": "new\n", "my.txt": "old" });
   });
 
-  it("is followed by the next when it has reached its size, never within a line, and in order within a millisecond", async () => {
+  it("LogFile rotates by size between lines, with ordered names within one millisecond", async () => {
     const { file, files } = await scene({ rotateBytes: 8 });
     for (const line of ["äää", "b", "c", "d", "a line of its own"]) file.write(line);
     await file.flushed();
@@ -74,7 +74,7 @@ describe("a log file", () => {
     assert.equal((await files())["my-1700000000000000002.txt"], "e\n");
   });
 
-  it("is followed by the next when it is old, as soon as there is a line for it", async () => {
+  it("LogFile rotates by age at the next line after the rotation duration", async () => {
     const { file, clock, files } = await scene({ rotateDuration: 1_000 });
     await clock.advance(999);
     file.write("in time");
@@ -96,7 +96,7 @@ describe("a log file", () => {
     [-1, ["my-1700000000000000001.txt"]],
   ];
   for (const [maxFiles, stay] of kept) {
-    it(`with log_rotate_max_files = ${maxFiles}, a rotation leaves ${stay.length} files of its name`, async () => {
+    it(`LogFile rotation with log_rotate_max_files = ${maxFiles} keeps ${stay.length} of its files`, async () => {
       const { file, files } = await scene({ rotateBytes: 1, maxFiles, files: others });
       file.write("a");
       file.write("b");
@@ -111,12 +111,12 @@ describe("a log file", () => {
     });
   }
 
-  it("that cannot be begun says so at the start", async () => {
+  it("LogFile.begin rejects if the file cannot be created", async () => {
     const failing = { writeFile: () => Promise.reject(new Error("open log/my-1.txt: permission denied")) };
     await assert.rejects(scene({ host: failing as unknown as FakeHost }), /open log\/my-1.txt: permission denied/);
   });
 
-  it("that cannot be written is a problem told once, until it can be again", async () => {
+  it("LogFile reports a write error once per outage, and records how many lines were lost", async () => {
     let broken = false;
     const world = new FakeHost();
     const appendFile = (path: string, content: Uint8Array): Promise<void> =>
@@ -136,7 +136,7 @@ describe("a log file", () => {
     assert.equal(written, "\n2 lines are missing\na\n\n1 lines are missing\nb\n");
   });
 
-  it("that cannot be followed by another is written on", async () => {
+  it("LogFile keeps writing to the current file when rotation fails", async () => {
     const world = new FakeHost();
     const removeFile = (): Promise<void> => Promise.reject(new Error("remove log/my-1.txt: permission denied"));
     const { file, problems } = await scene({ host: { ...bound(world), removeFile }, rotateBytes: 1, maxFiles: -1 });
@@ -147,7 +147,7 @@ describe("a log file", () => {
     assert.deepEqual(problems, ["remove log/my-1.txt: permission denied"]);
   });
 
-  it("loses lines that the disk is too slow for, says how many, and keeps no more in memory", async () => {
+  it("LogFile drops lines beyond its buffer limit and records how many", async () => {
     const { file, files } = await scene();
     const line = "x".repeat(waitingCharactersMax / 4);
     for (let at = 0; at < 10; at++) file.write(line);

@@ -37,7 +37,7 @@ class Place {
 }
 
 describe("the latest snapshot", () => {
-  it("is found whatever time the clock told", async () => {
+  it("SnapshotFiles.latest finds a snapshot saved with a negative, huge or NaN wall clock time", async () => {
     for (const now of [0, -5, 0.5, 1e15 + 0.5, 9e15, 1e21, Number.NaN, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY]) {
       const place = new Place();
       place.now = now;
@@ -47,7 +47,7 @@ describe("the latest snapshot", () => {
     }
   });
 
-  it("is the one of the highest index, also when the clock went back", async () => {
+  it("SnapshotFiles.latest returns the highest index even if the wall clock went back", async () => {
     const place = new Place();
     await place.save(7, "earlier");
     place.now -= 86_400_000;
@@ -58,7 +58,7 @@ describe("the latest snapshot", () => {
     assert.equal(place.files.list().length, 2);
   });
 
-  it("is not one that was given another's name", async () => {
+  it("SnapshotFiles.latest skips a file whose name does not match the index in its header", async () => {
     const place = new Place();
     await place.save(7, "seven");
     await place.save(8, "eight");
@@ -68,7 +68,7 @@ describe("the latest snapshot", () => {
     assert.match(place.passedOver[0] ?? "", /1-99-1\.snap: corrupt at byte 0: it is the snapshot of term 1 up to index 7/);
   });
 
-  it("of a later version is neither read nor passed over for an older one", async () => {
+  it("SnapshotFiles.latest fails on a newer format version instead of using an older snapshot", async () => {
     const place = new Place();
     await place.save(7, "seven");
     const frames = new FrameWriter();
@@ -81,7 +81,7 @@ describe("the latest snapshot", () => {
     });
   });
 
-  it("is none where names say absurd things", async () => {
+  it("SnapshotFiles.latest ignores malformed file names and fails if all snapshots are corrupt", async () => {
     const place = new Place();
     for (const name of [
       "9999999999999999-9999999999999999-9999999999999999.snap",

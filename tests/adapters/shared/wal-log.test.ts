@@ -48,8 +48,8 @@ class Disk {
 const batch = (index: number) => ({ entries: [{ index, term: 1, type: 0, data: new Uint8Array(100).fill(index) }] });
 const indexes = ({ entries }: WalOpened): readonly number[] => entries.map(({ index }) => index);
 
-describe("a log whose sync failed, and whose process restarted", () => {
-  it("makes durable what it still finds in the system's memory, before anybody relies on it", () => {
+describe("WAL recovery after a failed fsync", () => {
+  it("WAL recovery makes records durable that a failed fsync left only in the page cache", () => {
     for (let seed = 1; seed <= 20; seed++) {
       const disk = new Disk(seed);
       const { log } = disk.open();
@@ -64,7 +64,7 @@ describe("a log whose sync failed, and whose process restarted", () => {
     }
   });
 
-  it("and whose sync fails again is not opened", () => {
+  it("WAL recovery fails if its own fsync fails", () => {
     const disk = new Disk(1);
     const { log } = disk.open();
     disk.perform(log.append(batch(1)));
@@ -84,24 +84,27 @@ function marked(): Disk {
   return disk;
 }
 
-describe("the mark of how far a log was durable", () => {
+describe("the WAL durability mark", () => {
   const name = "0000000000000001.wal";
   const lastAt = (disk: Disk): number => disk.files.read(name).indexOf(3, 64) - 64;
   const zero = (disk: Disk, from: number): void =>
     disk.files.perform({ kind: "write", name, at: from, bytes: new Uint8Array(disk.files.read(name).length - from) });
 
-  it("shows that a last record is gone, in part or as a whole", () => {
+  it("WAL recovery detects from the durability mark that the last record was partly or wholly lost", () => {
     for (const ahead of [0, 64]) {
       const disk = marked();
       const at = Math.ceil(lastAt(disk) / sectorBytes) * sectorBytes + ahead;
       zero(disk, at);
-      assert.throws(() => disk.open(), { code: "wal-corrupt", message: /it ends before record 3, and all up to 3 were durable/ });
+      assert.throws(() => disk.open(), {
+        code: "wal-corrupt",
+        message: /it ends before record 3, although records up to 3 were synced/,
+      });
       disk.files.remove(markName);
       assert.deepEqual(indexes(disk.open().opened), [1, 2]);
     }
   });
 
-  it("shows that the last segment is gone, or all of them", () => {
+  it("WAL recovery detects from the durability mark that the last segment or all segments are missing", () => {
     const disk = marked();
     const { log } = disk.open();
     for (let index = 4; disk.files.list().length < 4; index++) disk.perform(log.append(batch(index)));
@@ -109,11 +112,11 @@ describe("the mark of how far a log was durable", () => {
     const segments = disk.files.list().filter((file) => file.endsWith(".wal"));
     for (const gone of segments.toReversed()) {
       disk.files.remove(gone);
-      assert.throws(() => disk.open(), { code: "wal-corrupt", message: /segment 3 is missing, and was durable/ });
+      assert.throws(() => disk.open(), { code: "wal-corrupt", message: /segment 3 is missing, although it was synced to disk/ });
     }
   });
 
-  it("says nothing when it is corrupt, old, or of another log", () => {
+  it("WAL recovery tolerates a durability mark that is corrupt, outdated or from another log", () => {
     const disk = marked();
     const bytes = disk.files.read(markName);
     for (let at = 0; at < bytes.length; at++) {
@@ -136,7 +139,7 @@ describe("the mark of how far a log was durable", () => {
   });
 });
 
-it("a segment of another version is refused by its name, and not taken for corruption", () => {
+it("WAL recovery rejects a segment of another format version, naming the file and the version", () => {
   for (const [version, words] of [
     [1, "an earlier version of this program, in format 1"],
     [3, "a later version of this program, in format 3"],

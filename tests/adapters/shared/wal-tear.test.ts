@@ -56,8 +56,8 @@ const content = fc.oneof(
 );
 const contents = fc.array(content, { minLength: 1, maxLength: 4 });
 
-describe("the last record of a log", () => {
-  it("written up to any byte is torn, and cut where it begins", () => {
+describe("torn and corrupt WAL records", () => {
+  it("WAL recovery truncates a last record that was cut off at any byte", () => {
     fc.assert(
       fc.property(contents, fc.nat(), (stored, chance) => {
         const { bytes, places } = segmentWith(stored);
@@ -72,7 +72,7 @@ describe("the last record of a log", () => {
     );
   });
 
-  it("with any of its sectors not written is torn, and cut where it begins", () => {
+  it("WAL recovery truncates a last record with any of its sectors unwritten", () => {
     fc.assert(
       fc.property(contents, fc.infiniteStream(fc.boolean()), (stored, chance) => {
         const written = segmentWith(stored);
@@ -90,7 +90,7 @@ describe("the last record of a log", () => {
     );
   });
 
-  it("with up to seven of its bytes damaged is corrupt, and so is each before it, or as it was", () => {
+  it("WAL recovery reports up to seven damaged bytes as corruption, never as a torn write", () => {
     fc.assert(
       fc.property(
         contents,
@@ -115,7 +115,7 @@ describe("the last record of a log", () => {
     );
   });
 
-  it("bit by bit, with nothing but zeros in it", () => {
+  it("WAL recovery never takes a flipped bit in an all-zero last record for a torn write", () => {
     const { bytes, places } = segmentWith([zeros(10), zeros(300)]);
     const [at, end] = places.slice(-2) as [number, number];
     for (let bit = at * 8; bit < end * 8; bit++) {
@@ -126,7 +126,7 @@ describe("the last record of a log", () => {
     }
   });
 
-  it("damaged, with a torn one behind it, is corrupt: that was begun when it was durable", () => {
+  it("WAL recovery reports corruption for a damaged record that precedes a torn one", () => {
     const written = segmentWith([zeros(10), zeros(300), zeros(300)]);
     const [, second] = written.places as [number, number];
     const left = torn(written, (part) => part === 0);
@@ -135,13 +135,13 @@ describe("the last record of a log", () => {
     assert.equal(found(left), `corrupt at ${second}`);
   });
 
-  it("whose file ends within it is torn: nobody acknowledges a file that is too short", () => {
+  it("WAL recovery truncates the last record if the file ends inside it", () => {
     const { bytes, places } = segmentWith([zeros(10), zeros(300)]);
     const [at, end] = places.slice(-2) as [number, number];
     for (let length = at + 1; length < end - 39; length++) assert.equal(found(bytes.slice(0, length)), "torn 1", `at ${length}`);
   });
 
-  it("behind it a turned bit in the zeros is cut, and nothing is lost", () => {
+  it("WAL recovery truncates a flipped bit after the last record", () => {
     const { bytes, places } = segmentWith([zeros(10)]);
     const end = places.at(-1) as number;
     for (let place = end; place < bytes.length; place++) {
@@ -151,7 +151,7 @@ describe("the last record of a log", () => {
     }
   });
 
-  it("made of sectors that each resemble a mask finds another one", () => {
+  it("WAL recovery detects a torn record even if its payload imitates every one-byte sector mask", () => {
     // One sector for each value of a byte. So for every mask that repeats one byte, some sector
     // contains nothing else.
     const hostile = concat(Array.from({ length: 256 }, (_, byte) => new Uint8Array(sectorBytes).fill(byte)));

@@ -39,8 +39,8 @@ function segmentOf(batches: readonly WalBatch[]): Uint8Array {
   return concat([...parts, new Uint8Array(200)]);
 }
 
-describe("wal", () => {
-  it("batches come back as they were written", () => {
+describe("the WAL format", () => {
+  it("WAL batches round-trip through a segment", () => {
     fc.assert(
       fc.property(fc.array(batch, { maxLength: 5 }), (batches) => {
         const bytes = segmentOf(batches);
@@ -53,14 +53,14 @@ describe("wal", () => {
     );
   });
 
-  it("records of another segment are none of ours: their salt differs", () => {
+  it("WAL scanSegment reports a record with another segment's salt as corrupt", () => {
     const salt = new Uint8Array(8).fill(1);
     const foreign = encodeRecord(encodeBatch({ entries: [] }), header.firstSequence, begin, { ...header, salt });
     const scanned = scanSegment(concat([encodeSegmentHeader(header), foreign]), header);
     assert.deepEqual([scanned.kind, scanned.kind === "corrupt" && scanned.at], ["corrupt", begin]);
   });
 
-  it("contents that look like records do not turn a torn end into corruption", () => {
+  it("WAL scanSegment reports a torn record as torn even if its payload looks like records", () => {
     const decoy = encodeRecord(encodeBatch({ entries: [] }), header.firstSequence + 5, begin, {
       ...header,
       salt: new Uint8Array(8),
@@ -71,7 +71,7 @@ describe("wal", () => {
     assert.equal(scanSegment(bytes, header).kind, "torn");
   });
 
-  it("random bytes are scanned silently", () => {
+  it("the WAL and snapshot header decoders never throw on random bytes", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 400 }), (random) => {
         decodeSegmentHeader(random);
@@ -82,7 +82,7 @@ describe("wal", () => {
     );
   });
 
-  it("a snapshot's head comes back as it was", () => {
+  it("a snapshot header round-trips through encodeHead and decodeHead", () => {
     const head = { index: 5, term: 2, configuration: new Uint8Array([1, 2]), configurationIndex: 3 };
     assert.deepEqual(decodeHead(encodeHead(head)), head);
   });

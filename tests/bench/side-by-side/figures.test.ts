@@ -2,21 +2,21 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { Figures, median } from "./figures.ts";
 import { plot } from "./plot.ts";
 
-describe("a comparison's figures", () => {
-  it("the median is one of the values, whatever their order", () => {
+describe("benchmark comparison figures", () => {
+  it("median() returns the lower middle of unsorted values, and undefined for an empty list", () => {
     assert.equal(median([30, 4, 100]), 30);
     assert.equal(median([30, 4, 100, 5]), 5);
     assert.equal(median([]), undefined);
   });
 
-  it("failures are those of the worst round, and none have no ratio", () => {
+  it("Figures.table() shows the failure count of the worst round, and no ratio against zero", () => {
     const figures = new Figures();
     for (const value of [0, 4, 0]) figures.add("node", { name: "lost", unit: "count", value });
     for (const subject of ["bun", "Consul"]) figures.add(subject, { name: "lost", unit: "count", value: 0 });
     assert.equal(figures.table(["node", "bun", "Consul"], "Consul").split("\n")[2], "| lost (count) | 4 | 0 | 0 | – | – |");
   });
 
-  it("the table has the medians of all rounds, the ratios of each runtime, and gaps where a measurement failed", () => {
+  it("Figures.table() shows medians, each runtime's ratio to Consul, and gaps for missing measurements", () => {
     const figures = new Figures();
     for (const value of [900, 1000, 5000]) figures.add("node", { name: "put", unit: "/s", value });
     for (const value of [400, 500, 600]) figures.add("Consul", { name: "put", unit: "/s", value });
@@ -34,7 +34,7 @@ describe("a comparison's figures", () => {
   });
 });
 
-it("the plot begins both axes at 0, so half the cost is drawn at half the height", () => {
+it("the benchmark plot() starts both axes at 0, so half the cost is drawn at half the height", () => {
   const points = [
     { instances: 25_000, cost: 25 },
     { instances: 50_000, cost: 50 },

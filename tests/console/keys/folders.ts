@@ -5,7 +5,7 @@ import { answer, choose, downloaded, importFile } from "../support/keys.ts";
 import type { Site } from "../support/site.ts";
 
 export function folders(site: () => Site): void {
-  it("is walked and searched by keyboard", () =>
+  it("the KV page navigates and searches folders by keyboard", () =>
     visit(site().url("kv/config/"), {}, async (page) => {
       const { keyboard } = page;
       const tree = page.getByRole("navigation", { name: "Keys" });
@@ -25,7 +25,7 @@ export function folders(site: () => Site): void {
       await sees(page, "No key matches");
     }));
 
-  it("is copied and moved, and overwrites nothing unasked", async () => {
+  it("the KV page moves and copies a folder and overwrites no key without confirmation", async () => {
     await site().putKeys({ "env/a/x": "1", "env/a/y/z": "2", "env/b/x": "old" });
     await visit(site().url("kv/env/a/"), {}, async (page) => {
       await choose(page, "Rename or move…");
@@ -42,7 +42,7 @@ export function folders(site: () => Site): void {
     assert.deepEqual(await site().readKeys("env/"), { "env/a/y/x": "1", "env/a/y/y/z": "2", "env/b/x": "1", "env/b/y/z": "2" });
   });
 
-  it("is exported as the command does it, deleted after its name is typed, and brought back", () =>
+  it("the KV page exports a folder like `consul kv export`, deletes it on confirmation and undoes that", () =>
     visit(site().url("kv/sessions/"), { language: "zh", screen: "phone" }, async (page) => {
       const before = await site().readKeys("sessions/");
       await choose(page, "删除…");
@@ -59,7 +59,7 @@ export function folders(site: () => Site): void {
       assert.deepEqual(await site().readKeys("sessions/"), { ...before, ...newer });
     }));
 
-  it("stops a deletion at a key that has changed since the question", () =>
+  it("the KV page stops a folder deletion at a key that changed after the dialog opened", () =>
     visit(site().url("kv/feature-flags/"), {}, async (page) => {
       await choose(page, "Delete…");
       await sees(page, "Delete feature-flags/ with 87 keys?");
@@ -70,7 +70,7 @@ export function folders(site: () => Site): void {
       await sees(page, "Brought back 64 keys.");
     }));
 
-  it("is imported after a preview, also with a value of the largest size", async () => {
+  it("the KV page imports a file after a preview, including a value of the maximum size", async () => {
     await site().putKeys({ "in/same": "1", "in/changed": "before" });
     const wanted = { "in/same": "1", "in/changed": "after", "in/large": `${"line\n".repeat(104_857)}end` };
     await visit(site().url("kv/in/"), { theme: "dark" }, async (page) => {

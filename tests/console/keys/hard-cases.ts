@@ -6,7 +6,7 @@ import { edit } from "../support/keys.ts";
 import type { Site } from "../support/site.ts";
 
 export function hardCases(site: () => Site): void {
-  it("shows hostile names as text, and edits exactly the key that was chosen", async () => {
+  it("the KV page escapes malicious key names and edits exactly the selected key", async () => {
     const keys = [...Object.values(hostile), "a?b#c%2F d", "../motd", "x//y", "x/edit"].map((name) => `evil/${name}`);
     await site().putKeys(Object.fromEntries(keys.map((key) => [key, hostile.markup])));
     await visit(site().url("kv/?q=evil/"), { screen: "narrowest" }, async (page) => {
@@ -26,7 +26,7 @@ export function hardCases(site: () => Site): void {
     assert.deepEqual(await site().readKeys("motd"), { motd: "Welcome to fra1" });
   });
 
-  it("holds 100,000 keys in a worker, and draws at most 60 of them", async () => {
+  it("the KV page searches 100,000 keys in a web worker and renders at most 60 rows", async () => {
     await site().putKeys(
       Object.fromEntries(Array.from({ length: 100_000 }, (_, at) => [`big/key-${100_000 + at}`, `value-${at}.`])),
     );
@@ -53,7 +53,7 @@ export function hardCases(site: () => Site): void {
     });
   });
 
-  it("lends its worker to the palette", () =>
+  it("the web UI's command palette searches 100,000 keys in one web worker", () =>
     visit(site().url("services"), {}, async (page) => {
       await sees(page.locator("tbody"), "consul");
       await page.keyboard.press("Control+k");
@@ -62,7 +62,7 @@ export function hardCases(site: () => Site): void {
       assert.equal(page.workers().length, 1);
     }));
 
-  it("searches only names in a store that is too large for a page, and says so", async () => {
+  it("the KV page searches only key names above 64 MB of data and shows a notice", async () => {
     for (let at = 0; at < 100; at++) await site().put(`/v1/kv/heavy/${at}`, "x".repeat(512 * 1024));
     await visit(site().url("kv/?q=heavy"), {}, (page) =>
       sees(page, "100 keys found · Only names were searched. These keys hold more than 64 MB"),

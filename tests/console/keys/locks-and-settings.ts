@@ -5,7 +5,7 @@ import { fillLocks } from "../support/shop-keys.ts";
 import type { Site } from "../support/site.ts";
 
 export function locksAndSettings(site: () => Site): void {
-  it("Locks shows holders and waiters as they come, releases a lock, and ends a session", async () => {
+  it("the Locks page shows holders and waiters live, releases a lock and destroys a session", async () => {
     await visit(site().url("locks"), {}, async (page) => {
       await sees(page, "Nobody holds a lock");
       await fillLocks(site(), "consul-2");
@@ -28,7 +28,7 @@ export function locksAndSettings(site: () => Site): void {
     });
   });
 
-  it("Settings keeps the language, the look and links", () =>
+  it("the Settings page persists the language, theme and custom links", () =>
     visit(site().url("settings"), { screen: "narrowest" }, async (page) => {
       await sees(page, "This datacenter has no ACLs.");
       await button(page, "Add a link").click();
@@ -50,7 +50,7 @@ export function locksAndSettings(site: () => Site): void {
       );
     }));
 
-  it("Settings switches off writing, single letters and live updates", () =>
+  it("the Settings page toggles read-only mode, single-key shortcuts and live updates", () =>
     visit(site().url("settings"), {}, async (page) => {
       const flip = async (...names: string[]) => {
         await page.getByRole("link", { name: "Settings" }).click();

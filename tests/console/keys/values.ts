@@ -7,7 +7,7 @@ import { limits, limitsKey, logo } from "../support/shop-keys.ts";
 import type { Site } from "../support/site.ts";
 
 export function values(site: () => Site): void {
-  it("loses its earlier versions by one button, and keeps new ones by the same", async () => {
+  it("the KV page disables a prefix's history, deleting old versions, and enables it again", async () => {
     for (const value of ["1", "2"]) await site().put("/v1/kv/switched/a", value);
     await visit(site().url("kv/switched/a"), {}, async (page) => {
       await page.locator(".past li").nth(1).waitFor();
@@ -20,7 +20,7 @@ export function values(site: () => Site): void {
     });
   });
 
-  it("is created, checked, saved, renamed, deleted and brought back by keyboard alone", () =>
+  it("the KV page creates, validates, saves, renames, deletes and restores a key by keyboard alone", () =>
     visit(site().url("kv/"), { theme: "dark" }, async (page) => {
       const { keyboard } = page;
       await sees(page, "motd");
@@ -51,7 +51,7 @@ export function values(site: () => Site): void {
       assert.deepEqual(await site().readKeys("typed/"), { "typed/a.json5": '{"a":1\n,  "b":2}' });
     }));
 
-  it("that two browsers edit is merged, with a choice for the line that both changed", async () => {
+  it("the KV page merges concurrent edits and offers a choice for the conflicting line", async () => {
     await site().putKeys({ "shared.json": limits });
     const theirs = limits.replace("8000", "5000").replace("12000", "9000");
     const url = site().url("kv/shared.json");
@@ -74,7 +74,7 @@ export function values(site: () => Site): void {
     assert.deepEqual(await site().readKeys("shared.json"), { "shared.json": theirs.replace('"SY"', '"IR"') });
   });
 
-  it("keeps its draft, flags and line ends, and is not revived unasked", async () => {
+  it("the KV page preserves a draft, flags and CRLF, and does not silently recreate a deleted key", async () => {
     await site().put("/v1/kv/dos?flags=18446744073709551615", "a\r\nb");
     await visit(site().url("kv/dos"), {}, async (page) => {
       await edit(page, "a\nc");
@@ -91,7 +91,7 @@ export function values(site: () => Site): void {
     });
   });
 
-  it("opens from a link of Consul's page, compares versions, and brings one back", () =>
+  it("the KV page opens Consul's /edit URL, compares versions and restores one", () =>
     visit(site().url(`kv/${limitsKey}/edit`), {}, async (page) => {
       for (const change of ["card.daily 5000 → 8000", "2 lines added", "sepa.enabled false → true", "formatted", "created"])
         await sees(page, change);
@@ -105,7 +105,7 @@ export function values(site: () => Site): void {
       await sees(page, "card.daily 8000 → 5000");
     }));
 
-  it("that is binary can be downloaded but not edited", () =>
+  it("the KV page offers a binary value for download but not for editing", () =>
     visit(site().url("kv/config/payments/receipt-logo.png"), { screen: "phone", theme: "dark" }, async (page) => {
       await sees(page, "PNG · 48 KB");
       assert.equal(await button(page, "Edit").count(), 0);
@@ -113,7 +113,7 @@ export function values(site: () => Site): void {
       await accessible(page);
     }));
 
-  it("is copied as a command that a shell runs as meant", async () => {
+  it("the KV page's Copy as command quotes the key and value correctly for a shell", async () => {
     const pairs = { "-it's $(false)": "@/etc/passwd" };
     await site().putKeys(pairs);
     const line = await visit(site().url("kv/-it's $(false)"), {}, async (page) => {

@@ -41,8 +41,8 @@ function resolving(more: Partial<AclConfig> = {}) {
   return { clock, servers, resolver, level };
 }
 
-describe("an agent that asks servers about tokens", () => {
-  it("asks once for many requests, and again after the shortest TTL that applies", async () => {
+describe("RemoteResolver", () => {
+  it("RemoteResolver fetches a token once for concurrent requests, and again after the shortest relevant TTL", async () => {
     const { clock, servers, resolver, level } = resolving({ policyTtl: 5000, roleTtl: 1 });
     await Promise.all([level(), level(), level()]);
     servers.grants = grantsWith(['operator = "write"']);
@@ -52,12 +52,12 @@ describe("an agent that asks servers about tokens", () => {
     assert.deepEqual([resolver.resolveNow(secret), await level()], [undefined, "write"]);
   });
 
-  it("does not compile unchanged policies again", async () => {
+  it("RemoteResolver reuses the authorizer when a refetched token's policies are unchanged", async () => {
     const { resolver } = resolving({ tokenTtl: 0 });
     assert.equal((await resolver.resolve(secret)).authorizer, (await resolver.resolve(secret)).authorizer);
   });
 
-  it("gives the old answer once more with async-cache", async () => {
+  it("RemoteResolver with async-cache serves an expired cache entry once while it refreshes", async () => {
     const { clock, servers, level } = resolving({ downPolicy: "async-cache" });
     await level();
     servers.grants = undefined;
@@ -74,7 +74,7 @@ describe("an agent that asks servers about tokens", () => {
     ["allow", "write", "write"],
   ] as const) {
     for (const failure of ["connection-refused", "silence"] as const) {
-      it(`with ${downPolicy} and ${failure}, answers ${cached} if cached and else ${stranger}`, async () => {
+      it(`RemoteResolver with ${downPolicy} on ${failure}: cached token ${cached}, others ${stranger}`, async () => {
         const { clock, servers, level } = resolving({ downPolicy, defaultPolicy: "allow" });
         await level();
         servers.failure = failure;
@@ -88,7 +88,7 @@ describe("an agent that asks servers about tokens", () => {
     }
   }
 
-  it("never extends a token that has expired or was revoked", async () => {
+  it("RemoteResolver with extend-cache denies an expired or revoked token during an outage", async () => {
     for (const end of ["expired", "revoked"]) {
       const { clock, servers, level } = resolving();
       servers.grants = grantsWith(['operator = "read"'], end === "expired" ? { expires: clock.wall() + ttl + 2000 } : {});
@@ -102,7 +102,7 @@ describe("an agent that asks servers about tokens", () => {
     }
   });
 
-  it("takes no failure that a caller can cause for an outage, and never allows acl", async () => {
+  it("RemoteResolver's down_policy allow excludes errors a caller can cause, and never grants acl:read", async () => {
     const { servers, resolver, level } = resolving({ downPolicy: "allow" });
     for (const failure of ["rate-limited", "exhausted", "permission-denied"] as const) {
       servers.failure = failure;
@@ -113,7 +113,7 @@ describe("an agent that asks servers about tokens", () => {
     assert.equal((await resolver.resolve("guess")).authorizer.allows("acl", "read"), false);
   });
 
-  it("refreshes a known token during a flood of guesses", async () => {
+  it("RemoteResolver refreshes a cached token while it rate-limits a flood of unknown ones", async () => {
     const { clock, level } = resolving();
     await level();
     await clock.advance(ttl);
@@ -121,7 +121,7 @@ describe("an agent that asks servers about tokens", () => {
     assert.deepEqual(levels.slice(-2), ["rate-limited", "read"]);
   });
 
-  it("tells a waiting request of a revocation within the TTL, and then comes to rest", async () => {
+  it("RemoteResolver.watch reports a revoked token after its TTL and leaves no timer", async () => {
     const { clock, servers, resolver } = resolving();
     let changes = 0;
     resolver.watch(await resolver.resolve(secret), () => changes++);
@@ -133,7 +133,7 @@ describe("an agent that asks servers about tokens", () => {
   });
 
   for (const downPolicy of ["extend-cache", "async-cache"] as const)
-    it(`with ${downPolicy}, lets no holder keep a revoked token alive by a flood`, async () => {
+    it(`RemoteResolver with ${downPolicy} stops extending a token whose refresh stays rate-limited`, async () => {
       const { clock, servers, level } = resolving({ downPolicy });
       await level();
       servers.failure = "rate-limited";

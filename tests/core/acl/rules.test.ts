@@ -14,8 +14,8 @@ import { templateFault } from "../../../plugins/acl/admin/sources.ts";
 
 const accessBy = (...texts: string[]) => callerWith(grantsWith(texts)).authorizer;
 
-describe("the rules of a policy", () => {
-  it("mean the same in HCL and JSON, in any order of policies, and when repeated", () => {
+describe("ACL policy rules", () => {
+  it("ACL rules give the same authorizer in HCL and JSON, in any policy order, and when repeated", () => {
     fc.assert(
       fc.property(
         policyTexts,
@@ -25,7 +25,7 @@ describe("the rules of a policy", () => {
     );
   });
 
-  it("are parsed or rejected, however damaged they are", () => {
+  it("parseRules parses or cleanly rejects randomly corrupted ACL rules", () => {
     const texts = policyTexts.chain(({ hcl, json }) => fc.constantFrom(hcl, json));
     const survives = (text: string): boolean => {
       try {
@@ -37,14 +37,14 @@ describe("the rules of a policy", () => {
     fc.assert(fc.property(damaged(damaged(texts)), survives), { numRuns: 1000 });
   });
 
-  it("are rejected if their JSON is broken, too deep or too long", () => {
+  it("parseRules rejects malformed JSON, excessive nesting and oversized policies", () => {
     assert.throws(() => finish(parseRules('{"acl":"read"\n "key":{"a":{"policy":"deny"}}}')), /At 2:2: expected ',' or '}'/);
     assert.throws(() => finish(parseRules('{"key":')), /Failed to parse ACL rules: At 1:8/);
     assert.throws(() => finish(parseRules(`{"a":${"[".repeat(100_000)}`)), /nesting is deeper/);
     assert.throws(() => finish(parseRules(" ".repeat(policyCharactersMax + 1))), /split them into several policies/);
   });
 
-  it("are written so that no name can add a rule", () => {
+  it("rulesText escapes names so that none can inject an ACL rule", () => {
     const unit = fc.constantFrom('"', "\\", "${", "}", "\n", "\r", "\0", "\x1b", "é", "😀", "\u202e", ' acl = "write" ');
     fc.assert(
       fc.property(fc.string({ unit }), (name) => {
@@ -55,8 +55,8 @@ describe("the rules of a policy", () => {
   });
 });
 
-describe("an Access", () => {
-  it("follows the exact rule, else the longest prefix, and the strongest of equals", () => {
+describe("Authorizer", () => {
+  it("Authorizer picks the exact rule, else the longest prefix, and the strongest level on a tie", () => {
     fc.assert(
       fc.property(policyTexts, fc.string({ unit: fc.constantFrom("a", "b", "c"), maxLength: 4 }), ({ hcl }, name) => {
         const ranked = finish(parseRules(hcl))
@@ -72,7 +72,7 @@ describe("an Access", () => {
     );
   });
 
-  it("allows all names below a prefix exactly if it allows each of them", () => {
+  it("Authorizer.allowsAll is true exactly when every name under the prefix is allowed", () => {
     const names = ["", "a", "ab", "abc", "ac", "b", "A"].flatMap((name) => [name, `${name}z`]);
     fc.assert(
       fc.property(policyTexts, fc.constantFrom("allow", "deny"), ({ hcl }, defaultPolicy) => {
@@ -90,7 +90,7 @@ describe("an Access", () => {
     );
   });
 
-  it("ignores the case of the names that the catalog folds, except for a certificate", () => {
+  it("Authorizer ignores case in node and service names, but not in keys or certificate identities", () => {
     const access = accessBy('service "Kv" { policy = "write" } node_prefix "N" { policy = "read" } key "a" { policy = "read" }');
     const allowed = [access.allows("service", "write", "\u212aV"), access.allows("node", "read", "n1")];
     assert.deepEqual([...allowed, access.allows("key", "read", "A")], [true, true, false]);
@@ -98,7 +98,7 @@ describe("an Access", () => {
     assert.deepEqual(["Kv", "kv"].map(mayBe), [true, false]);
   });
 
-  it("has another id for each difference in permissions", () => {
+  it("Authorizer.id differs for different rules or default policies", () => {
     const texts = [
       "",
       ...['key "a"', 'key "b"', 'key_prefix "a"', 'node "a"'].flatMap((head) => [
@@ -110,11 +110,11 @@ describe("an Access", () => {
     assert.equal(new Set(ids).size, ids.length);
   });
 
-  it("lets a denial win in any case of letters", () => {
+  it("Authorizer lets an upper-case DENY override write", () => {
     assert.equal(accessBy('key "a" { policy = "write" }', 'key "a" { policy = "DENY" }').allows("key", "read", "a"), false);
   });
 
-  it("allows nothing if a policy cannot be parsed", () => {
+  it("Authorizer denies everything if one policy cannot be parsed", () => {
     const { authorizer } = callerWith(grantsWith(['key "a" { policy = "write" }', '{"key":']), "allow");
     assert.deepEqual(
       permissions.filter((permission) => authorizer.decide(permission).isAllowed),
@@ -124,7 +124,7 @@ describe("an Access", () => {
 });
 
 describe("identities and templated policies", () => {
-  it("count only in their datacenters", () => {
+  it("ACL identities and templated policies apply only in their datacenters", () => {
     for (const datacenter of ["dc1", "dc2"]) {
       const { authorizer } = callerWith(
         grantsWith([], {
@@ -143,7 +143,7 @@ describe("identities and templated policies", () => {
     }
   });
 
-  it("write nothing beyond their purpose (CVE-2023-2816)", () => {
+  it("built-in templated policies grant write only on their intended resources (CVE-2023-2816)", () => {
     const resources = [
       "acl",
       "agent",
@@ -172,13 +172,13 @@ describe("identities and templated policies", () => {
     ]);
   });
 
-  it("lets an API gateway read the mesh", () => {
+  it("the builtin/api-gateway templated policy grants mesh:read but not mesh:write", () => {
     const templatedPolicies = [{ template: "builtin/api-gateway", name: "own", datacenters: [] }];
     const { authorizer } = callerWith(grantsWith([], { templatedPolicies }));
     assert.deepEqual([authorizer.allows("mesh", "read", ""), authorizer.allows("mesh", "write", "")], [true, false]);
   });
 
-  it("need a known template and a valid name", () => {
+  it("templated policy validation requires a known template and a valid name", () => {
     assert.equal(templateFault({ template: "builtin/service", name: "web" }), undefined);
     assert.match(templateFault({ template: "constructor", name: "web" }) ?? "", /no such/);
     assert.match(templateFault({ template: "builtin/node", name: "" }) ?? "", /name is required/);
@@ -186,7 +186,7 @@ describe("identities and templated policies", () => {
   });
 });
 
-describe("the rules of a new policy", () => {
+describe("checkNewRules", () => {
   const unknown = {
     key_prefx: 'key_prefix "" { policy = "read" } key_prefx "secret/" { policy = "deny" }',
     intention: 'service "web" { policy = "write" intention = "DENY" }',
@@ -195,19 +195,19 @@ describe("the rules of a new policy", () => {
     namespace: 'namespace "default" { key "secret" { policy = "deny" } }',
   };
   for (const [word, text] of Object.entries(unknown)) {
-    it(`are refused for a deny under the unknown word ${word}, but stay valid once stored`, () => {
+    it(`checkNewRules rejects a deny under the unknown keyword ${word}, which parseRules accepts`, () => {
       assert.throws(() => finish(checkNewRules(text)), { message: new RegExp(`the word "${word}" is unknown`) });
       finish(parseRules(text));
     });
   }
 
-  it("are refused for a deny that a later value overrides, and for a prefix rule in the legacy syntax", () => {
+  it("checkNewRules rejects a deny that a later value overrides, and a prefix rule in legacy syntax", () => {
     assert.throws(() => finish(checkNewRules('operator = "deny" operator = "write"')), /root.operator is set again/);
     assert.throws(() => finish(checkNewRules('key "a" { policy = "deny" policy = "read" }')), /key\[0\].Policy is set again/);
     assert.throws(() => finish(checkNewRules('key_prefix "a" { policy = "deny" }', "legacy")), /"key_prefix" is unknown/);
   });
 
-  it("may have unknown words that deny nothing, and the resources of later versions", () => {
+  it("checkNewRules accepts unknown keywords that deny nothing, and mesh and peering rules", () => {
     finish(checkNewRules('key "a" { policy = "deny" } later "deny" { policy = "read" } mesh = "deny" peering = "deny"'));
   });
 });

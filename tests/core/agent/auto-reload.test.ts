@@ -31,7 +31,7 @@ async function start(host: SimHost, lines: string[]): Promise<Agent> {
 }
 
 describe("an agent with auto_reload_config", () => {
-  it("takes over what changes in its files, keeps what it has while a file is broken, and ends with the agent", async () => {
+  it("auto_reload_config applies file changes, keeps the config on a broken file, and stops with the agent", async () => {
     const world = new World("auto-reload");
     const host = world.host("a");
     const lines: string[] = [];

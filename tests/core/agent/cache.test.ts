@@ -91,8 +91,8 @@ function setUp({ fetchRate = Number.POSITIVE_INFINITY, server = false } = {}) {
   return { cache, clock, calls, tokens, checks, read, last, reply, fill };
 }
 
-describe("a cached read", () => {
-  it("costs one call for all first readers, and one watch for all who wait", async () => {
+describe("AgentCache.readShared", () => {
+  it("AgentCache makes one RPC for concurrent misses and one blocking query for all waiters", async () => {
     const { read, reply, calls, last, clock } = setUp();
     assert.equal(clock.pending, 0);
     const first = [read(), read()];
@@ -111,7 +111,7 @@ describe("a cached read", () => {
     assert.deepEqual(await Promise.all([...waiting, read()]), ["MISS 7", "MISS 8", "MISS 9", "HIT 9 0"]);
   });
 
-  it("gets the first answer even if its wait is over before", async () => {
+  it("AgentCache returns the first result even if the wait time expires before it arrives", async () => {
     const { read, reply, clock } = setUp();
     const found = read({}, { minIndex: 7, wait: 1 });
     await clock.advance(50);
@@ -119,7 +119,7 @@ describe("a cached read", () => {
     assert.equal(await found, "MISS 7");
   });
 
-  it("ages while the servers fail, and is young as soon as they answer", async () => {
+  it("an AgentCache entry ages while the servers fail and resets to age 0 when they respond", async () => {
     const { read, reply, fill, clock, last } = setUp();
     await fill();
     for (let round = 0; round < 20; round++) {
@@ -131,7 +131,7 @@ describe("a cached read", () => {
     assert.equal(await read(), "HIT 7 0");
   });
 
-  it("outlasts the servers only while the agent itself accepts its token", async () => {
+  it("AgentCache keeps an entry during an outage only while the agent still accepts its token", async () => {
     const { cache, fill, reply, checks, clock, calls } = setUp();
     await fill({ token: "team" });
     await reply(8);
@@ -145,7 +145,7 @@ describe("a cached read", () => {
     assert.deepEqual([cache.sharedNow("a", "team"), calls.size], [undefined, 0]);
   });
 
-  it("goes back after a restore, but not for a server that has no leader", async () => {
+  it("AgentCache accepts a lower index after a restore, but not from a server without a leader", async () => {
     const { read, reply, fill, clock } = setUp();
     await fill();
     const waiting = read({}, { minIndex: 7, wait: 0 });
@@ -156,14 +156,14 @@ describe("a cached read", () => {
     assert.deepEqual([await waiting, await read()], ["MISS 3", "HIT 3 0"]);
   });
 
-  it("does not spin against a server that never blocks", async () => {
+  it("AgentCache does not refetch immediately when a server returns an unchanged index", async () => {
     const { reply, fill, calls } = setUp();
     await fill();
     await reply(7);
     assert.equal(calls.size, 0);
   });
 
-  it("asks no more often than entry_fetch_rate allows", async () => {
+  it("AgentCache fetches no more often than entry_fetch_rate allows", async () => {
     const { reply, fill, calls, clock } = setUp({ fetchRate: 0.5 });
     await fill();
     await reply(8);
@@ -173,7 +173,7 @@ describe("a cached read", () => {
     assert.equal(calls.size, 1);
   });
 
-  it("belongs to one secret, also when the default token changes", async () => {
+  it("AgentCache keeps separate entries per token, also when the default token changes", async () => {
     const { cache, fill, tokens, calls } = setUp();
     await fill();
     tokens.secret = "mighty";
@@ -185,7 +185,7 @@ describe("a cached read", () => {
     );
   });
 
-  it("leaves nothing after a denial, a first error, a reader that gives up, or a stop", async () => {
+  it("AgentCache drops an entry on a denial, a failed or cancelled first fetch, or stop", async () => {
     const { cache, read, reply, fill, calls, clock } = setUp();
     const endsWith = async (code: ErrorCode, end: (cancel: CancelSource) => unknown) => {
       const cancel = new CancelSource();
@@ -202,7 +202,7 @@ describe("a cached read", () => {
     assert.equal(clock.pending, 0);
   });
 
-  it("is kept by a server only for another datacenter", async () => {
+  it("AgentCache on a server watches only queries for other datacenters", async () => {
     const { fill, calls } = setUp({ server: true });
     await fill({ datacenter: "dc1" });
     assert.equal(calls.size, 0);
@@ -211,8 +211,8 @@ describe("a cached read", () => {
   });
 });
 
-describe("the bounds of the cache", () => {
-  it("spare an entry that is in use during a flood of new names", async () => {
+describe("AgentCache limits", () => {
+  it("AgentCache keeps an entry that is in use during a flood of new keys", async () => {
     const { cache, fill, calls } = setUp();
     await fill();
     for (let name = 0; name < cacheEntriesMax + 50; name++) {
@@ -222,13 +222,13 @@ describe("the bounds of the cache", () => {
     assert.equal(calls.size, cacheEntriesMax);
   });
 
-  it("leave no watch with a very long question or secret at the servers", async () => {
+  it("AgentCache starts no watch for an oversized key or token", async () => {
     const { fill, calls } = setUp();
     const long = "a".repeat(cacheKeyLengthMax);
     assert.deepEqual([await fill({ key: long }), await fill({ token: long }), calls.size], ["MISS 7", "MISS 7", 0]);
   });
 
-  it("count bytes, and let a reader wait for an answer that is too large to keep", async () => {
+  it("AgentCache evicts by size and still serves a blocking query whose result is too large to keep", async () => {
     const { cache, read, reply, fill } = setUp();
     for (const key of ["a", "b", "c"]) await fill({ key, bytes: cacheBytesMax * 0.4 });
     const waiting = read({ key: "d", bytes: cacheBytesMax }, { minIndex: 7, wait: 0 });
@@ -241,7 +241,7 @@ describe("the bounds of the cache", () => {
     );
   });
 
-  it("end a watch three days after its last use", async () => {
+  it("AgentCache ends a watch three days after its last use", async () => {
     const { read, fill, calls, clock } = setUp();
     await fill();
     for (let round = 0; round < 2; round++) {
@@ -253,8 +253,8 @@ describe("the bounds of the cache", () => {
   });
 });
 
-describe("a follower", () => {
-  it("hears answers and errors, also after a denial, until it ends", async () => {
+describe("AgentCache.follow", () => {
+  it("AgentCache.follow delivers results and errors, also after a denial, until it is stopped", async () => {
     const { cache, reply, clock, calls } = setUp();
     const heard: unknown[] = [];
     const end = cache.follow(
@@ -273,8 +273,8 @@ describe("a follower", () => {
   });
 });
 
-describe("a fetched value", () => {
-  it("is loaded once for each secret, and again when it is too old for a caller", async () => {
+describe("AgentCache.fetch", () => {
+  it("AgentCache.fetch loads once per token, and again when the value is older than maxAge", async () => {
     const { cache, clock } = setUp();
     let loads = 0;
     const load = async () => ++loads;
@@ -286,7 +286,7 @@ describe("a fetched value", () => {
     assert.equal((await cache.fetch("a", { token: "other" }, load)).value, 4);
   });
 
-  it("stands in for an outage within stale-if-error, and never after a denial", async () => {
+  it("AgentCache.fetch returns a stale value on an outage within stale-if-error, never after a denial", async () => {
     const { cache, clock } = setUp();
     const failing = (code: ErrorCode, staleIfError: number) =>
       cache.fetch("a", { maxAge: 0, staleIfError }, () => Promise.reject(failure(code)));
@@ -298,7 +298,7 @@ describe("a fetched value", () => {
     await assert.rejects(failing("no-leader", 3000), /no-leader/);
   });
 
-  it("stands in for a slow load after one wait, until a load succeeds", async () => {
+  it("AgentCache.fetch returns a stale value after waitMax, then immediately until a load succeeds", async () => {
     const { cache, clock } = setUp();
     const loads: ((outcome: string | Promise<string>) => void)[] = [];
     const load = () => new Promise<string>((resolve) => loads.push(resolve));

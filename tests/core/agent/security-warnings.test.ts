@@ -23,7 +23,7 @@ describe("the warning about an exposed agent", () => {
     [[acls, 'client_addr = "0.0.0.0"'], "TLS for the HTTP API"],
     [['addresses { https = "::" } ports { https = 8501 }'], "ACLs that deny by default"],
   ] as const)
-    it(`names ${lacks ?? "nothing"} for: ${fragments.join(" ")}`, async () => {
+    it(`exposureWarning reports ${lacks ?? "nothing"} as missing for: ${fragments.join(" ")}`, async () => {
       const all = ['data_dir = "/data" bind_addr = "127.0.0.1"', ...fragments];
       const warning = exposureWarning(await loadConfig({ ...emptySources, fragments: all }, configHost()));
       assert.equal(warning && /without (.*?)\. /.exec(warning)?.[1], lacks);

@@ -22,10 +22,10 @@ function setUp(rpcRate: number, rpcMaxBurst: number) {
   return { asked, clock, limited: new AgentStore({ metrics: noMetrics, store, clock, limits: () => limits }) };
 }
 
-describe("an agent's requests to the catalog", () => {
+describe("AgentStore rate limiting", () => {
   const query = { kind: "nodes" } as const;
 
-  it("that are unlimited go through, also by the short way", async () => {
+  it("AgentStore passes all requests through without rpc_rate, including synchronous reads", async () => {
     const { asked, limited } = setUp(Number.POSITIVE_INFINITY, 0);
     limited.sharedNow("key", "default");
     await limited.read(query, { consistency: "default" });
@@ -35,7 +35,7 @@ describe("an agent's requests to the catalog", () => {
     assert.deepEqual(asked, ["sharedNow", "read", "readShared", "write", "renewSession"]);
   });
 
-  it("that are limited are counted once each, and refused beyond the burst until time has passed", async () => {
+  it("AgentStore counts each request once against rpc_rate and rejects those beyond rpc_max_burst", async () => {
     const { asked, clock, limited } = setUp(1, 2);
     assert.equal(limited.sharedNow("key", "default"), undefined);
     await limited.read(query, { consistency: "default" });

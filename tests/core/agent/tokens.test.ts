@@ -16,7 +16,7 @@ async function tokensWith(persistsTokens: boolean, put = async () => {}) {
 }
 
 describe("a token that was set at run time", () => {
-  it("gives way to a reload that changes it, unless it is persisted", async () => {
+  it("a reload that changes an agent token overrides one set at run time, unless that is persisted", async () => {
     for (const isPersisted of [false, true]) {
       const { tokens, reload } = await tokensWith(isPersisted);
       await tokens.set("agent", "set");
@@ -24,7 +24,7 @@ describe("a token that was set at run time", () => {
     }
   });
 
-  it("is not used if the disk refuses it", async () => {
+  it("AgentTokens.set does not apply a token that cannot be persisted", async () => {
     const { tokens } = await tokensWith(true, () => Promise.reject(new Error("full")));
     await assert.rejects(tokens.set("agent", "set"), /full/);
     assert.equal(tokens.get("agent"), "");

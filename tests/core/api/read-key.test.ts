@@ -43,8 +43,8 @@ const pair: fc.Arbitrary<readonly [Read, Read]> = fc
   .tuple(fc.tuple(query, options, rendering), fc.tuple(query, options, rendering), fc.nat(2))
   .map(([left, right, differs]) => [left, left.map((part, at) => (at === differs ? right[at] : part)) as unknown as Read]);
 
-describe("the key of a shared read", () => {
-  it("differs wherever query, options or rendering differ", () => {
+describe("readKey", () => {
+  it("readKey differs when the query, options or response format differ", () => {
     fc.assert(
       fc.property(pair, ([left, right]) => {
         if (readKey(...left) === readKey(...right)) assert.deepEqual(left, right);
@@ -53,7 +53,7 @@ describe("the key of a shared read", () => {
     );
   });
 
-  it("is the same for equal reads, and for this agent's own datacenter however it is named", () => {
+  it("readKey is the same for equal reads, and for an empty or omitted datacenter and token", () => {
     fc.assert(
       fc.property(query, options, rendering, (...read) => assert.equal(readKey(...read), readKey(...structuredClone(read)))),
     );

@@ -88,12 +88,12 @@ class World {
   }
 }
 
-describe("an operator's snapshot", () => {
-  it("is being made for so many at a time, and a finished one makes room", async () => {
+describe("snapshot save and restore", () => {
+  it("snapshot save allows two at a time and frees a slot on release", async () => {
     const world = new World();
     const open: SavedSnapshot[] = [];
     for (let at = 0; at < 2; at++) open.push(await world.snapshots.save({ stale: false }));
-    await assert.rejects(world.snapshots.save({ stale: false }), /2 are being made already/);
+    await assert.rejects(world.snapshots.save({ stale: false }), /2 snapshots are already in progress/);
     for (let at = 0; at < 20; at++) {
       open.shift()?.release();
       open.push(await world.snapshots.save({ stale: false }));
@@ -106,7 +106,7 @@ describe("an operator's snapshot", () => {
     for (let at = 0; at < 8; at++) world.catalog.snapshot();
   });
 
-  it("lets other work run while it is verified, even if its bytes arrive without any wait", async () => {
+  it("snapshot restore yields to the event loop while it verifies an archive that is already in memory", async () => {
     const [origin, target] = [new World(), new World()];
     for (let at = 0; at < 10; at++) origin.apply(set(`key-${at}`, "x".repeat(100_000)));
     const archive = await origin.archive();
@@ -124,7 +124,7 @@ describe("an operator's snapshot", () => {
     assert.equal(target.value("key-9")?.length, 100_000);
   });
 
-  it("is refused where a server knows nothing, instead of passing for a backup, and says how old it is where it may be", async () => {
+  it("a stale snapshot save is rejected on an empty server, and otherwise reports the last contact", async () => {
     const world = new World();
     await assert.rejects(
       world.snapshots.save({ stale: true }),
@@ -139,7 +139,7 @@ describe("an operator's snapshot", () => {
     saved.release();
   });
 
-  it("carries what Consul has no record for: the history of keys, their authors, and lock delays", async () => {
+  it("snapshot save and restore preserve KV history, its authors and lock-delays", async () => {
     const [origin, target] = [new World(), new World()];
     const session = { id: "5e551011-0000-0000-0000-000000000001", name: "", node: "n", lockDelay: 15_000, ttl: "" };
     const lock = { op: "acquire", key: "lock", value: utf8(""), flags: 0, session: session.id } as const;
@@ -170,7 +170,7 @@ describe("an operator's snapshot", () => {
     }
   });
 
-  it("goes into the log only when all of it is right", async () => {
+  it("snapshot restore writes nothing to the Raft log for a corrupt archive", async () => {
     const world = new World();
     world.apply(set("a", "1"));
     const archive = await world.archive();
@@ -186,7 +186,7 @@ describe("an operator's snapshot", () => {
     );
   });
 
-  it("that fails in the middle is discarded, and the state is as it was", async () => {
+  it("a snapshot restore that fails midway is discarded and leaves the state unchanged", async () => {
     const world = new World();
     world.apply(set("a", "1"));
     const archive = await world.archive();
@@ -206,7 +206,7 @@ describe("an operator's snapshot", () => {
     assert.equal(world.value("a"), "1");
   });
 
-  it("that was left unfinished is discarded by the next leader", async () => {
+  it("a new leader discards an unfinished snapshot restore", async () => {
     const world = new World();
     world.apply({ kind: "restoreBegin", id: "of a leader that is gone" });
     world.snapshots.onLeading();
@@ -214,7 +214,7 @@ describe("an operator's snapshot", () => {
     assert.equal(world.catalog.restoringId, undefined);
   });
 
-  it("restarts the time of each session, and forgets those that are gone", async () => {
+  it("snapshot restore restarts session TTLs and drops the timers of sessions that are gone", async () => {
     const world = new World();
     await world.leader.establish(() => {});
     const session = (id: string): Command => ({
@@ -248,7 +248,7 @@ describe("an operator's snapshot", () => {
     world.leader.resign();
   });
 
-  it("of a longer log: tombstones are reaped by the index that clients see", async () => {
+  it("tombstones are still reaped after restoring a snapshot with a higher index than the Raft log", async () => {
     const long = new World();
     for (let at = 0; at < 500; at++) long.apply(set("a", String(at)));
     const world = new World();

@@ -15,13 +15,13 @@ function imported({ Provider = "consul", PrivateKeyBits = 256, RootCert = "root"
 }
 
 describe("the CA in an archive", () => {
-  it("moves with its newest key, unless it cannot sign here", () => {
+  it("ConsulCa imports a snapshot's CA with its newest key, and marks an unusable CA as foreign", () => {
     assert.equal((imported() as CaRecord).key, "key 3");
     for (const odd of [{ Provider: "vault" }, { PrivateKeyBits: 224 }, { RootCert: "other" }])
       assert.equal(imported(odd), "foreign");
   });
 
-  it("is written so that it reads back the same, with its retired roots", () => {
+  it("the Connect CA round-trips through Consul's snapshot records with its retired roots", () => {
     const ca = imported() as CaRecord;
     const written = { ...ca, retired: [{ root: { ...ca.root, id: "old" }, trustedUntil: 1_800_000_000_000 }] };
     const read = new ConsulCa();
@@ -29,7 +29,7 @@ describe("the CA in an archive", () => {
     assert.deepEqual(read.record(), written);
   });
 
-  it("is refused if a part of it would fail a later request", () => {
+  it("snapshot validation rejects a CA with an invalid root or configuration", () => {
     const ca = imported() as CaRecord;
     const fault = (change: object) => faultOf("ca", { ...ca, ...change }, 3, undefined as never);
     assert.equal(fault({}), undefined);

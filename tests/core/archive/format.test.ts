@@ -56,7 +56,7 @@ const sumsOf = (files: Readonly<Record<string, string>>): string =>
     .join("");
 
 describe("an archive of a snapshot", () => {
-  it("gives back what went in, wherever it is cut", async () => {
+  it("readArchive returns what writeArchive wrote, for any chunk size", async () => {
     await fc.assert(
       fc.asyncProperty(anyBytes, fc.integer({ min: 1, max: 2000 }), async (state, size) => {
         const found = await read(await archived(state), size);
@@ -67,7 +67,7 @@ describe("an archive of a snapshot", () => {
     );
   });
 
-  it("is refused with any of its bytes changed", async () => {
+  it("readArchive rejects a snapshot with any byte changed", async () => {
     const archive = await archived(utf8("the state of a small cluster"));
     for (let at = 0; at < archive.length; at++) {
       for (const mask of [1 << (at % 8), 0x20]) {
@@ -78,13 +78,13 @@ describe("an archive of a snapshot", () => {
     }
   });
 
-  it("is refused wherever it is cut off before its end", async () => {
+  it("readArchive rejects a truncated snapshot", async () => {
     const archive = await archived(utf8("the state of a small cluster"));
     for (let length = 0; length < archive.length - tarEnd.length; length += 37)
       assert.notEqual(await faultOf(read(archive.subarray(0, length))), undefined, `length ${length}`);
   });
 
-  it("of random bytes is refused, and costs no more memory than its own length", async () => {
+  it("readArchive rejects random bytes", async () => {
     await fc.assert(
       fc.asyncProperty(anyBytes, async (bytes) => {
         assert.notEqual(await faultOf(read(bytes)), undefined);
@@ -92,7 +92,7 @@ describe("an archive of a snapshot", () => {
     );
   });
 
-  it("that claims a state beyond the limit is refused before any of it is read", async () => {
+  it("readArchive rejects an oversized state.bin from its tar header alone", async () => {
     const archive = tarHeader({ name: "state.bin", size: 5000 }, 0);
     assert.equal(
       await faultOf(readArchive(crypto, pieces(archive, 512), { stateBytesMax: 4999 })),
@@ -104,20 +104,20 @@ describe("an archive of a snapshot", () => {
   const whole = { "meta.json": meta, "state.bin": "x" };
   const cases: readonly (readonly [string, Bytes, string])[] = [
     ["without files", tarEnd, 'failed checking integrity of snapshot: file missing for "meta.json"'],
-    ["without sums", tarOf(whole), 'failed checking integrity of snapshot: file missing for "meta.json"'],
+    ["without SHA256SUMS", tarOf(whole), 'failed checking integrity of snapshot: file missing for "meta.json"'],
     [
-      "without its state",
+      "without state.bin",
       tarOf({ "meta.json": meta, SHA256SUMS: sumsOf(whole) }),
       'failed checking integrity of snapshot: hash check failed for "state.bin"',
     ],
-    ["with another file", tarOf({ ...whole, other: "", SHA256SUMS: sumsOf(whole) }), 'unexpected file "other" in snapshot'],
+    ["with an unexpected file", tarOf({ ...whole, other: "", SHA256SUMS: sumsOf(whole) }), 'unexpected file "other" in snapshot'],
     [
-      "with sums that are none",
+      "with a malformed SHA256SUMS",
       tarOf({ ...whole, SHA256SUMS: "zz\n" }),
       "failed checking integrity of snapshot: no hex data for %x string",
     ],
     [
-      "with a sum too many",
+      "with an extra checksum",
       tarOf({ ...whole, SHA256SUMS: `${sumsOf(whole)}aabb  foo\n` }),
       'failed checking integrity of snapshot: list missing hash for "foo"',
     ],
@@ -126,11 +126,11 @@ describe("an archive of a snapshot", () => {
       tarOf({ ...whole, "meta.json": "{" }),
       "failed to decode snapshot metadata: unexpected end of JSON input",
     ],
-    ["of zeros cut short", new Uint8Array(100), "failed reading snapshot: unexpected EOF"],
-    ["of something else", new Uint8Array(2000).fill(7), "failed reading snapshot: archive/tar: invalid tar header"],
+    ["with a truncated tar header", new Uint8Array(100), "failed reading snapshot: unexpected EOF"],
+    ["that is not a tar file", new Uint8Array(2000).fill(7), "failed reading snapshot: archive/tar: invalid tar header"],
   ];
   for (const [what, archive, text] of cases) {
-    it(`${what} is refused as Consul does`, async () => {
+    it(`readArchive returns Consul's error for a snapshot ${what}`, async () => {
       const fault = await faultOf(read(archive));
       if (what === "with broken metadata")
         assert.match(fault ?? "", /^failed to read snapshot file: failed to decode snapshot metadata: /);
@@ -138,7 +138,7 @@ describe("an archive of a snapshot", () => {
     });
   }
 
-  it("that is no gzip file is refused as Consul does", async () => {
+  it("readArchive returns Consul's error for a snapshot that is not a gzip file", async () => {
     const opened = (file: Bytes) =>
       faultOf(
         readArchive(

@@ -34,14 +34,14 @@ async function translated(state: Bytes): Promise<Bytes> {
   return concat(frames);
 }
 
-describe("a state of the original Consul", () => {
+describe("Consul snapshot import", () => {
   it("is rejected unless it begins with Consul's header", async () => {
     const catalogSnapshot = concat([...new Catalog().snapshot("operator")]);
     for (const state of [new Uint8Array(0), encode({}), catalogSnapshot])
       await assert.rejects(scanState(sourceOf(state)), /Cannot restore the snapshot because of its header/);
   });
 
-  it("is scanned: its indexes, and what is not kept here", async () => {
+  it("scanState reports the indexes of a recorded Consul snapshot, with no dropped records", async () => {
     const summary = await scanState(sourceOf(await captured()));
     assert.deepEqual([summary.lastIndex, summary.kvIndex], [19, 16]);
     assert.deepEqual(Object.fromEntries(summary.dropped), {});
@@ -59,7 +59,7 @@ describe("a state of the original Consul", () => {
     });
   });
 
-  it("becomes a snapshot that a catalog restores", async () => {
+  it("translateState converts a Consul snapshot into one that the catalog restores", async () => {
     const catalog = new Catalog();
     const restoring = catalog.restore();
     restoring.push(await translated(await captured()));
@@ -69,7 +69,7 @@ describe("a state of the original Consul", () => {
     assert.ok((createIndex ?? 0) > 0);
   });
 
-  it("may have settings of servers that are newer than its last index", async () => {
+  it("Consul snapshot import accepts an autopilot configuration newer than the snapshot's last index", async () => {
     const settings = encode({ MaxTrailingLogs: 7, CreateIndex: 4, ModifyIndex: 99 });
     const state = concat([await captured(), Uint8Array.of(9), settings]);
     assert.equal((await scanState(sourceOf(state))).lastIndex, 99);
@@ -101,16 +101,16 @@ describe("a state of the original Consul", () => {
     ["records of Consul Enterprise with the type 69", 69, {}],
   ];
   for (const [name, type, value] of dropped)
-    it(`names ${name}`, async () => {
+    it(`scanState reports as dropped from a Consul snapshot: ${name}`, async () => {
       const summary = await scanState(sourceOf(await extended(type, value)));
       assert.deepEqual([...summary.dropped], [[name, 1]]);
     });
 
-  it("does not make a peer's node a local one", async () => {
+  it("Consul snapshot import skips a node from a cluster peer", async () => {
     assert.deepEqual(await translated(await extended(0, { Node: "far", PeerName: "other" })), await translated(await captured()));
   });
 
-  it("is refused if leaving a record behind, or restoring it, could widen a right", async () => {
+  it("Consul snapshot import rejects Enterprise namespaces and partitions, and malformed intentions", async () => {
     const refusals: readonly (readonly [type: number, value: Encodable, reason: RegExp])[] = [
       [17, { AccessorID: "a", Namespace: "team" }, /\(type 17, "a"\): it is in the namespace "team" of Consul Enterprise/],
       [2, { Key: "k", Partition: "team" }, /\(type 2, "k"\): it is in the partition "team"/],
@@ -126,7 +126,7 @@ describe("a state of the original Consul", () => {
     "roots of the CA": (ID) => [13, { ID, RootCert: filler }],
   };
   for (const [name, record] of Object.entries(hoarded))
-    it(`is refused before its ${name} fill the memory`, async () => {
+    it(`scanState rejects a Consul snapshot whose ${name} exceed the memory limit`, async () => {
       let count = 0;
       const read = async () => {
         if (count++ === 0) return encode({ LastIndex: 1 });
@@ -136,12 +136,12 @@ describe("a state of the original Consul", () => {
       await assert.rejects(scanState({ read }), /its indexes, auth methods and CA exceed/);
     });
 
-  it("may have an unfinished write, whose map has numbers as keys", async () => {
+  it("Consul snapshot import skips an unfinished chunked write with numeric map keys", async () => {
     const chunks = Uint8Array.of(29, 0x81, 0x07, 0xc0);
     assert.deepEqual(await translated(concat([await captured(), chunks])), await translated(await captured()));
   });
 
-  it("that is broken anywhere is refused, or is another state; it never fails otherwise", async () => {
+  it("Consul snapshot import either succeeds or cleanly rejects randomly corrupted input", async () => {
     const state = await captured();
     await fc.assert(
       fc.asyncProperty(

@@ -27,12 +27,12 @@ function silentStream(): { readonly stream: ByteStream; readonly aborted: () => 
   return { stream, aborted: () => aborted };
 }
 
-describe("a snapshot asked of another server, when the client goes", () => {
+describe("RemoteArchives cancellation", () => {
   for (const [what, act] of [
     ["saving", (snapshots: RemoteArchives, cancel: CancelSource) => snapshots.save({ stale: false, cancel })],
     ["restoring", (snapshots: RemoteArchives, cancel: CancelSource) => snapshots.restore(new Uint8Array(3), { cancel })],
   ] as const)
-    it(`${what} ends, and the connection with it`, async () => {
+    it(`RemoteArchives stops ${what} a snapshot and closes the connection when the caller cancels`, async () => {
       const { stream, aborted } = silentStream();
       const snapshots = new RemoteArchives({ connect: async () => stream, datacenter: "dc1" });
       const client = new CancelSource();
@@ -40,7 +40,7 @@ describe("a snapshot asked of another server, when the client goes", () => {
       await new Promise((resolve) => setImmediate(resolve));
       assert.equal(aborted(), false);
       client.abort("gone");
-      await assert.rejects(asked, /The client went away/);
+      await assert.rejects(asked, /The client disconnected/);
       assert.equal(aborted(), true);
     });
 });

@@ -46,8 +46,8 @@ async function through<Result>(snapshots: SnapshotApi, act: (stream: ByteStream)
   return world.settle(world.streams("10.0.0.3").connect(follower, { timeout: 1000 }).then(act));
 }
 
-describe("a snapshot that passes a server which only hands on", () => {
-  it("is saved", async () => {
+describe("snapshot RPC through a forwarding follower", () => {
+  it("fetchSnapshot saves a snapshot through a follower that forwards as Consul does", async () => {
     const content = (async function* () {
       yield utf8("the ");
       yield utf8("state");
@@ -62,7 +62,7 @@ describe("a snapshot that passes a server which only hands on", () => {
     assert.deepEqual(saved, { index: 7, file: "the state" });
   });
 
-  it("is restored", async () => {
+  it("pushSnapshot restores a snapshot through a follower that forwards as Consul does", async () => {
     let restored = "";
     const api: SnapshotApi = {
       save: () => Promise.reject(new AgentError("rejected", { message: "not asked for" })),
@@ -74,7 +74,7 @@ describe("a snapshot that passes a server which only hands on", () => {
     assert.equal(restored, "the state");
   });
 
-  it("is refused in the leader's words", async () => {
+  it("fetchSnapshot returns the leader's error through a forwarding follower", async () => {
     const refuse = () => Promise.reject(new AgentError("rejected", { message: "No cluster leader" }));
     const api: SnapshotApi = { save: refuse, restore: refuse };
     await assert.rejects(
@@ -84,7 +84,7 @@ describe("a snapshot that passes a server which only hands on", () => {
   });
 });
 
-describe("a server that is sent snapshots to restore", () => {
+describe("snapshotServer restores", () => {
   const at = { host: "10.0.0.1", port: 8300 };
 
   async function listening(world: VirtualWorld, snapshots: () => SnapshotApi): Promise<() => Promise<ByteStream>> {
@@ -98,7 +98,7 @@ describe("a server that is sent snapshots to restore", () => {
     return () => world.settle(world.streams("10.0.0.3").connect(at, { timeout: 1000 }));
   }
 
-  it("is heard when it refuses one of which most is still to come", async () => {
+  it("pushSnapshot returns the server's error when it rejects a large upload early", async () => {
     const world = new VirtualWorld();
     const connect = await listening(world, () => {
       throw new AgentError("no-datacenter", { message: "No path to datacenter" });
@@ -107,7 +107,7 @@ describe("a server that is sent snapshots to restore", () => {
     await assert.rejects(world.settle(pushed), /No path to datacenter/);
   });
 
-  it("holds one at a time, and not forever where nothing more comes", async () => {
+  it("snapshotServer accepts one restore at a time and times out a stalled upload", async () => {
     const world = new VirtualWorld();
     const restored: number[] = [];
     const connect = await listening(world, () => ({

@@ -21,7 +21,7 @@ function filled() {
 const ids = (rows: readonly { readonly id: string }[] = []) => rows.map(({ id }) => id);
 
 describe("the tables of ACLs", () => {
-  it("links follow a policy that is renamed, and vanish with it", () => {
+  it("a token's policy links follow a rename and disappear when the policy is deleted", () => {
     const { apply, grants } = filled();
     assert.deepEqual(ids(grants()?.policies), ["p", "q"]);
     apply(putPolicy("p", { name: "new" }));
@@ -30,7 +30,7 @@ describe("the tables of ACLs", () => {
     assert.deepEqual([grants()?.token.policies, ids(grants()?.policies)], [[], ["q"]]);
   });
 
-  it("a taken name or secret is refused, and so is a second bootstrap without the reset index", () => {
+  it("the catalog rejects a duplicate policy name or token secret, and an ACL re-bootstrap without reset index", () => {
     const { apply } = filled();
     const bootstrap = (resetIndex: number): Command => ({ kind: "aclBootstrap", token: tokenOf("again"), resetIndex });
     for (const command of [putPolicy("x", { name: "P" }), putToken("x", { secretHash: "hash-t" }), bootstrap(0), bootstrap(2)])
@@ -38,7 +38,7 @@ describe("the tables of ACLs", () => {
     assert.deepEqual(apply(bootstrap(1)), { kind: "took", effect: true });
   });
 
-  it("an auth method takes its rules and tokens with it, and late writes bring none back", () => {
+  it("deleting an auth method deletes its binding rules and tokens, and late writes restore no token", () => {
     const { catalog, apply, grants } = filled();
     const index = catalog.lastIndex;
     apply({ kind: "aclDelete", table: "authMethods", id: "m" });
@@ -47,14 +47,14 @@ describe("the tables of ACLs", () => {
     assert.deepEqual([grants(), catalog.evaluate({ kind: "aclBindingRules" }).answer], [undefined, []]);
   });
 
-  it("tokens are listed in the order in which they expire", () => {
+  it("the aclExpiring query lists local tokens in order of expiration", () => {
     const { catalog, apply } = filled();
     apply(putToken("u", { isLocal: true, expires: 99 }));
     apply(putToken("global", { expires: 1 }));
     assert.deepEqual(ids(catalog.evaluate({ kind: "aclExpiring", isLocal: true, rowsMax: 9 }).answer), ["u", "t"]);
   });
 
-  it("an operator's snapshot carries all records and the reset index", () => {
+  it("snapshot save and restore preserve all ACL records and the bootstrap reset index", () => {
     const { catalog } = filled();
     const bytes = concat([...catalog.snapshot("operator")]);
     const copy = new Catalog();

@@ -7,7 +7,7 @@ import { text, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 describe("the catalog by itself", () => {
-  it("applies commands, answers queries, wakes who watches, and is restored from a snapshot", () => {
+  it("a standalone Catalog applies commands, serves queries, wakes watchers and restores a snapshot", () => {
     const catalog = new Catalog();
     const now = 1_700_000_000_000; // the current time is part of each command
 

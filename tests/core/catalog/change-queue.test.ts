@@ -1,8 +1,8 @@
 import { ChangeQueue } from "../../../core/catalog/tables/change-queue.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
-describe("a queue of changes", () => {
-  it("uses its slots again, but not those of a frozen reader", () => {
+describe("ChangeQueue", () => {
+  it("ChangeQueue does not overwrite the entries of a frozen copy when it reuses slots", () => {
     const queue = new ChangeQueue();
     const change = (index: number) =>
       [index, 0, 0, 1, { kind: "tree", before: { prefix: `${index}` }, after: undefined }, false] as const;

@@ -63,8 +63,8 @@ const web = (node: string, status = "passing", output = "") =>
   });
 const commands = fc.array(anyCommand, { maxLength: 80, size: "max" });
 
-describe("the log of changes", () => {
-  it("leads to the state, whatever the commands are, and each change begins where the last one ended", () => {
+describe("the change log", () => {
+  it("replaying the change log reproduces the catalog's state after random commands", () => {
     fc.assert(
       fc.property(commands, (all) => {
         const { catalog, apply } = remembering();
@@ -81,7 +81,7 @@ describe("the log of changes", () => {
     );
   });
 
-  it("forgets the same on a server that began at a snapshot", () => {
+  it("the change log evicts the same entries on a server restored from a snapshot", () => {
     fc.assert(
       fc.property(commands, commands, (early, late) => {
         const { catalog, apply } = remembering({ changesMax: 12, changesBytesMax: 5000, versionsMax: 3, versionsBytesMax: 2700 });
@@ -100,7 +100,7 @@ describe("the log of changes", () => {
     );
   });
 
-  it("selects by kind, and by any of prefix, service and node", () => {
+  it("the change log filters by kind, key prefix, service and node", () => {
     const { apply, put, told } = remembering();
     apply(web("a"));
     apply(registration("b"));
@@ -112,7 +112,7 @@ describe("the log of changes", () => {
     assert.deepEqual(told({ kinds: ["leader", "key"], last: 2 }), ["key web/port", "key db/port"]);
   });
 
-  it("tells a new output apart from a new status", () => {
+  it("the change log distinguishes a check's output change from a status change", () => {
     const { catalog, apply } = remembering();
     for (const command of [web("a"), web("a", "passing", "3 ms"), web("a", "critical", "refused")]) apply(command);
     assert.deepEqual(
@@ -121,7 +121,7 @@ describe("the log of changes", () => {
     );
   });
 
-  it("keeps a failed check through a flood of keys, and resets only the readers of keys", () => {
+  it("the change log keeps check changes through a flood of KV writes and resets only readers of keys", () => {
     const { apply, put, told } = remembering({ changesMax: 20 });
     apply(web("a", "critical"));
     for (let count = 0; count < 100; count++) put("counter", count);
@@ -131,7 +131,7 @@ describe("the log of changes", () => {
     assert.deepEqual(told({ after, withoutState: true }), ["reset"]);
   });
 
-  it("moves the cursor of a waiting reader before a flood of other keys overtakes it", () => {
+  it("the change log advances a waiting reader's cursor before unrelated writes evict it", () => {
     const { catalog, put } = remembering({ changesMax: 160 });
     const evaluate = (index: number) => catalog.evaluate<"changes">({ kind: "changes", prefix: "quiet/", after: { index } });
     let { index, wakes } = evaluate(1);
@@ -148,7 +148,7 @@ describe("the log of changes", () => {
     assert.ok(index > 980 && wakings <= 100, `index ${index} after ${wakings} wakings`);
   });
 
-  it("wakes the reader of a node or a service only for its own changes", () => {
+  it("the change log wakes a reader of a node or service only for that one's changes", () => {
     const { catalog, apply } = remembering();
     const woken: Asked[] = [];
     for (const asked of [{ node: "A" }, { node: "b" }, { service: "WEB" }, { service: "db" }])
@@ -158,7 +158,7 @@ describe("the log of changes", () => {
     assert.deepEqual(woken, [{ node: "A" }, { service: "WEB" }]);
   });
 
-  it("gives a reader that is far behind one page at a time, and splits no command", () => {
+  it("the change log pages a large backlog without splitting a command", () => {
     const { catalog, kv, put } = remembering();
     for (let count = 0; count < 8; count++) put(`${count % 2}/${count}`, "x".repeat(500_000));
     for (const prefix of ["0/", "1/"]) kv({ op: "deleteTree", prefix });
@@ -167,14 +167,14 @@ describe("the log of changes", () => {
     assert.deepEqual([changesOf(catalog, first).length, changesOf(catalog, second).length], [12, 4]);
   });
 
-  it("counts the memory of empty values", () => {
+  it("the change log counts empty tags toward its byte limit", () => {
     const { catalog, apply } = remembering({ changesBytesMax: 1_000_000 });
     for (let port = 1; port <= 50; port++)
       apply(registration("a", { service: serviceFields("web", { port, tags: Array(10_000).fill("") }) }));
     assert.ok(catalog.past.changes < 10, `${catalog.past.changes} are kept`);
   });
 
-  it("dates the status that a session gives to its check", () => {
+  it("the change log timestamps a session check's status with the session's creation or destruction", () => {
     const { catalog, apply } = remembering();
     const check = checkFields("held", { status: "critical", type: "session", definition: { SessionName: "job" } });
     apply(registration("a", { checks: [check], now: 10 }));
@@ -187,7 +187,7 @@ describe("the log of changes", () => {
     assert.deepEqual(times, [10, 20, 30]);
   });
 
-  it("lists the keys of a small deleted tree, and names a large one by its prefix", () => {
+  it("the change log lists the keys of a small recursive delete, and only the prefix of a large one", () => {
     const { catalog, kv, put, told } = remembering();
     for (let count = 0; count <= 1000; count++) put(`large/${count}`);
     put("small/a");
@@ -197,7 +197,7 @@ describe("the log of changes", () => {
     assert.deepEqual(told({ after, prefix: "large/7" }), ["tree large/"]);
   });
 
-  it("resets its readers after a change that is too large to be kept", () => {
+  it("the change log resets its readers after a change that exceeds its byte limit", () => {
     const { put, told } = remembering({ changesBytesMax: 1000 });
     put("large", "x".repeat(1000));
     assert.deepEqual(told({ after: { index: 1 }, kinds: ["key"] }), ["reset", "key large", "ready"]);
@@ -206,7 +206,7 @@ describe("the log of changes", () => {
 });
 
 describe("the history of a key", () => {
-  it("has the newest versions, also after a deletion", () => {
+  it("KV history keeps the newest versions of a key, including deletions", () => {
     const { kv, put, versions } = remembering({ versionsMax: 3 });
     for (const value of [1, 2, 3, 3, 4]) put("k", value);
     assert.deepEqual(versions("k"), ["4", "3", "2"]);
@@ -216,7 +216,7 @@ describe("the history of a key", () => {
     assert.deepEqual(versions("k"), ["5", "deleted", "4"]);
   });
 
-  it("follows the limit of its prefix, also when that is lowered later", () => {
+  it("KV history applies a per-prefix version limit and trims when the limit is lowered", () => {
     const { put, retain, versions } = remembering({ prefixes: [{ prefix: "locks/", versionsMax: 0 }] });
     for (const value of [1, 2, 3]) for (const key of ["locks/a", "b"]) put(key, value);
     assert.deepEqual([versions("locks/a"), versions("b")], [["3"], ["3", "2", "1"]]);
@@ -224,7 +224,7 @@ describe("the history of a key", () => {
     assert.deepEqual(versions("b"), ["3", "2"]);
   });
 
-  it("outlives a key that is written all the time, and goes first when the bytes are used up", () => {
+  it("KV history keeps a rarely written key beside a busy one, and evicts it first at the byte limit", () => {
     const { put, versions } = remembering({ versionsBytesMax: 12_000 });
     for (const value of [1, 2]) put("rare", value);
     for (let count = 0; count < 1000; count++) put("busy", count);
@@ -234,11 +234,11 @@ describe("the history of a key", () => {
   });
 });
 
-describe("a replaced or deleted value", () => {
+describe("retention of old KV values", () => {
   const holds = (catalog: Catalog, reader: "server" | "operator", secret: string) =>
     [...catalog.snapshot(reader)].some((frame) => Buffer.from(frame).includes(secret));
 
-  it("is in no answer and no snapshot by default, and the stream shows the current one", () => {
+  it("old KV values are by default absent from the change log, KV history and snapshots", () => {
     const { catalog, kv, put, versions, values } = remembering({}, {});
     put("a", "secret-1");
     put("a", "now");
@@ -251,7 +251,7 @@ describe("a replaced or deleted value", () => {
     assert.equal(holds(catalog, "server", "secret"), false);
   });
 
-  it("is not mistaken for the current one if a transaction writes a key twice", () => {
+  it("the change log omits the first value when a transaction writes a key twice", () => {
     const { apply, values } = remembering({}, {});
     const set = (value: string) =>
       ({ on: "kv", verb: "set", key: "a", value: utf8(value), flags: 0, index: 0, session: "" }) as const;
@@ -259,7 +259,7 @@ describe("a replaced or deleted value", () => {
     assert.deepEqual(values(), [">?", "?>second"]);
   });
 
-  it("is kept below a prefix that is switched on, and purged when that is switched off", () => {
+  it("KV history keeps old values under an enabled prefix and purges them when it is disabled", () => {
     const { catalog, put, switchHistory, versions, values } = remembering({}, {});
     switchHistory("app/keys/", true);
     switchHistory("app/", true);
@@ -276,14 +276,14 @@ describe("a replaced or deleted value", () => {
     assert.deepEqual([catalog.evaluate({ kind: "kvHistoryRules" }).answer, catalog.past.versionsBytes], [[], 0]);
   });
 
-  it("is purged by a limit of no versions", () => {
+  it("KV history purges old values when a prefix's version limit becomes 0", () => {
     const { catalog, put, retain } = remembering();
     for (const value of ["secret", "now"]) put("a", value);
     retain({ prefixes: [{ prefix: "a", versionsMax: 0 }] });
     assert.equal(holds(catalog, "server", "secret"), false);
   });
 
-  it("stays out of a saved snapshot if only dev mode keeps it", () => {
+  it("KV history that only dev mode enables is left out of a saved snapshot", () => {
     const { catalog, put, versions } = remembering();
     for (const value of ["secret", "now"]) put("a", value);
     assert.deepEqual([versions("a"), holds(catalog, "operator", "secret")], [["now", "secret"], false]);
@@ -291,7 +291,7 @@ describe("a replaced or deleted value", () => {
 });
 
 describe("a change of the leader", () => {
-  it("is shown only to a reader who may see that node", () => {
+  it("the change log shows a leader change only to readers that may see the node", () => {
     const { catalog } = remembering();
     const seen = (isShown: boolean) => {
       const resultFilter = new ResultFilter({ shows: () => isShown, showsKeysBelow: () => isShown, secretMask: "" });

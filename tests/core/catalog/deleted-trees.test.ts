@@ -25,8 +25,8 @@ function filled(): KvTable {
   return table;
 }
 
-describe("a deleted tree of keys", () => {
-  it("is still read by a snapshot that was taken before, while its rows are used again", () => {
+describe("recursive KV deletion", () => {
+  it("KvTable keeps a deleted tree readable for an earlier snapshot while new keys are written", () => {
     const table = filled();
     const frozen = table.freeze();
     table.deleteTree("a/");
@@ -43,7 +43,7 @@ describe("a deleted tree of keys", () => {
     assert.equal(table.size, count + 1);
   });
 
-  it("leaves the locks that were taken again on keys of the same names", () => {
+  it("KvTable.sweep of a deleted tree keeps a lock on a recreated key", () => {
     const table = filled();
     table.deleteTree("a/");
     assert.deepEqual(table.heldBy("s"), []);
@@ -53,7 +53,7 @@ describe("a deleted tree of keys", () => {
     assert.deepEqual(table.heldBy("s"), ["a/0"]);
   });
 
-  it("is back when its transaction is refused", () => {
+  it("a failed transaction rolls back its delete-tree operations", () => {
     const catalog = new Catalog();
     let index = 0;
     const apply = (command: Command) => catalog.apply(++index, command);

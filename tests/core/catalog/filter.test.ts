@@ -60,7 +60,7 @@ describe("filter expressions", () => {
     it(JSON.stringify(expression), () => assert.equal(`  ${outcome(expression)}`, lines[at + 1]));
   }
 
-  it("select through lists: one element that matches is enough, also for not", () => {
+  it("a filter on a list matches if any element matches, also for !=", () => {
     const checked = (...statuses: string[]) => ({
       ...(instances[0] as ServiceInstance),
       checks: statuses.map((status, at) => ({
@@ -94,11 +94,11 @@ describe("filter expressions", () => {
     );
   });
 
-  it("keep the agent's shorter wording where that is asked for", () => {
+  it("compileFilter rejects an unknown selector", () => {
     assert.throws(() => compileFilter("zz == 1", nodeFields, filterBudget(false)), /Selector "zz" is not valid/);
   });
 
-  it("are not found in what every object inherits", () => {
+  it("filter selectors do not match properties inherited from Object.prototype", () => {
     assert.throws(
       () => compileFilter("constructor == 1", nodeFields, filterBudget(false)),
       /Selector "constructor" is not valid/,
@@ -107,7 +107,7 @@ describe("filter expressions", () => {
     assert.equal(outcome("ServiceMeta.constructor == x"), "none");
   });
 
-  it("nest only so deep, and are read in linear time", () => {
+  it("parseFilter limits nesting and accepts long chains of `and` and `not`", () => {
     const deep = parseFilter(`${"(".repeat(5000)}Node == x`);
     assert.ok("fault" in deep && deep.fault.includes("nests more than"));
     const unclosed = parseFilter(`${"(".repeat(90)}Node == x`);
@@ -117,7 +117,7 @@ describe("filter expressions", () => {
     assert.ok("fault" in parseFilter("a".repeat(100_000)));
   });
 
-  it("are read or refused, whatever the text, never throwing anything else", () => {
+  it("filter expressions of random text are parsed or cleanly rejected", () => {
     const words = fc.constantFrom(
       "Node",
       "ServiceTags",

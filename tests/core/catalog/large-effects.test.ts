@@ -64,7 +64,7 @@ describe("a session with many locks", () => {
     ["loses its node", { kind: "deregister", node: "n1", serviceId: undefined, checkId: undefined, now: 0 }],
   ];
   for (const [why, command] of ends) {
-    it(`ends in small parts when it ${why}`, () => {
+    it(`a session with 3,000 locks is invalidated over several small log entries when it ${why}`, () => {
       const world = withLocks(3000);
       world.write(command);
       assert.equal(world.catalog.sizes.keys, 0);
@@ -73,7 +73,7 @@ describe("a session with many locks", () => {
     });
   }
 
-  it("takes no lock once it has begun to end, and others get none of those that it has", () => {
+  it("a partly destroyed session acquires no new lock and keeps its remaining locks from others", () => {
     const world = withLocks(1000);
     const [first] = world.catalog.splitCommand({ kind: "sessionDestroy", id, now: 0 });
     assert.deepEqual(world.apply(first as Command), { kind: "took", effect: false });
@@ -85,7 +85,7 @@ describe("a session with many locks", () => {
     again.finish();
   });
 
-  it("ends at once in a log that was written before there were parts", () => {
+  it("an unsplit sessionDestroy from an older log deletes all 3,000 locked keys at once", () => {
     const world = withLocks(3000);
     assert.deepEqual(world.apply({ kind: "sessionDestroy", id, now: 0 }), { kind: "done" });
     assert.equal(world.catalog.sizes.keys, 0);
@@ -93,7 +93,7 @@ describe("a session with many locks", () => {
 });
 
 describe("a node with many services", () => {
-  it("goes in small parts", () => {
+  it("deregistering a node with 1,000 services is split into small log entries", () => {
     const world = new World();
     for (let at = 0; at < 1000; at++)
       world.apply(

@@ -32,7 +32,7 @@ class World {
 }
 
 describe("a transaction that writes and reads large trees", () => {
-  it("is refused before it enters the log, and says where and why", () => {
+  it("a write transaction that reads more than 2,000 keys is rejected before it enters the log", () => {
     const { catalog } = new World(3000);
     const refusal = catalog.refusalOf({ kind: "txn", ops: poison, now: 0 });
     assert.ok(refusal?.kind === "txn" && refusal.errors.length === 1);
@@ -40,12 +40,12 @@ describe("a transaction that writes and reads large trees", () => {
     assert.match(refusal.errors[0]?.what ?? "", /^cannot read tree "t": a transaction that writes may read 2000 keys/);
   });
 
-  it("is refused for few keys with large values, too", () => {
+  it("a write transaction that reads a few keys with very large values is rejected", () => {
     const { catalog } = new World(20, "x".repeat(500_000));
     assert.ok(catalog.refusalOf({ kind: "txn", ops: poison, now: 0 }) !== undefined);
   });
 
-  it("takes effect without results when it is in the log already", () => {
+  it("an oversized transaction that is already in the log applies its writes but returns no results", () => {
     const worlds = [new World(3000), new World(3000)] as const;
     const results = worlds.map((world, at) => world.apply({ kind: "txn", ops: poison, now: 0 }, at === 0));
     for (const result of results) assert.deepEqual(result, { kind: "txn", results: [], errors: [], isCut: true });
@@ -53,7 +53,7 @@ describe("a transaction that writes and reads large trees", () => {
     assert.equal(worlds[0].catalog.hash(), worlds[1].catalog.hash());
   });
 
-  it("returns what it reads of small trees", () => {
+  it("a write transaction returns all get-tree results for small trees", () => {
     const world = new World(30);
     assert.equal(world.catalog.refusalOf({ kind: "txn", ops: poison, now: 0 }), undefined);
     const result = world.apply({ kind: "txn", ops: poison, now: 0 });
@@ -91,7 +91,7 @@ describe("a transaction with a large effect", () => {
     return world;
   }
 
-  it("is refused when it deletes a node with too many services or locks", () => {
+  it("a transaction is rejected when it deletes a node with too many services or locks", () => {
     for (const world of [busy(5000, 0), busy(0, 5000), busy(2500, 2500)]) {
       const refusal = world.catalog.refusalOf(deletion);
       assert.ok(refusal?.kind === "txn" && refusal.errors[0]?.opIndex === 1);
@@ -99,7 +99,7 @@ describe("a transaction with a large effect", () => {
     }
   });
 
-  it("is refused when its check ends a session with too many locks", () => {
+  it("a transaction is rejected when its check update invalidates a session with too many locks", () => {
     const turned = (status: string): Command => {
       const check = { ...checkFields("c"), status, modifyIndex: 0 };
       return { kind: "txn", ops: [{ on: "check", verb: "set", node: "n", check } as TxnOp], now: 0 };
@@ -109,7 +109,7 @@ describe("a transaction with a large effect", () => {
     assert.ok(catalog.refusalOf(turned("critical")) !== undefined);
   });
 
-  it("takes effect within the limit", () => {
+  it("a transaction may delete a node with 1,000 services and 1,000 locks", () => {
     const world = busy(1000, 1000);
     assert.equal(world.catalog.refusalOf(deletion), undefined);
     const result = world.apply(deletion);
@@ -121,7 +121,7 @@ describe("a transaction with a large effect", () => {
 describe("a transaction that only reads", () => {
   const ops = [op("get", "t/1"), op("get-tree", "t"), op("check-not-exists", "none"), op("get-tree", "t/2")];
 
-  it("is read item by item when its trees are large, and shows one moment", () => {
+  it("a read-only transaction on large trees is read incrementally from one point in time", () => {
     const world = new World(3000);
     const { answer } = world.catalog.evaluate({ kind: "txnRead", ops });
     const long = world.catalog.evaluateLong({ kind: "txnRead", ops });
@@ -133,7 +133,7 @@ describe("a transaction that only reads", () => {
     long.release();
   });
 
-  it("reports its errors at once", () => {
+  it("a read-only transaction on large trees reports its errors without an incremental read", () => {
     const { catalog } = new World(3000);
     const failing = [...ops, op("get", "none")];
     assert.equal(catalog.evaluateLong({ kind: "txnRead", ops: failing }), undefined);
@@ -141,7 +141,7 @@ describe("a transaction that only reads", () => {
     assert.deepEqual(catalog.evaluate({ kind: "txnRead", ops: failing }).answer, { results: [], errors });
   });
 
-  it("has an end, too", () => {
+  it("a read-only transaction is rejected when its results exceed the size limit", () => {
     const { catalog } = new World(600, "x".repeat(10_000));
     const long = catalog.evaluateLong({ kind: "txnRead", ops: Array.from({ length: 64 }, () => op("get-tree", "t")) });
     assert.throws(

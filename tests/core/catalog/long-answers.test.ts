@@ -59,9 +59,9 @@ const queries: readonly Query[] = [
   { kind: "serviceDump", filter: '"t3" in Service.Tags' },
 ];
 
-describe("a long answer", () => {
+describe("Catalog.evaluateLong", () => {
   for (const query of queries) {
-    it(`to ${JSON.stringify(query)} is that of one moment`, () => {
+    it(`evaluateLong ignores concurrent writes: ${JSON.stringify(query)}`, () => {
       const world = filled();
       const { answer, index, wakes, stales } = world.catalog.evaluate(query);
       const long = world.catalog.evaluateLong(query);
@@ -90,7 +90,7 @@ describe("a long answer", () => {
     });
   }
 
-  it("is given about the sessions of a node, and about all coordinates", () => {
+  it("Catalog.evaluateLong returns 3,000 node sessions or coordinates incrementally", () => {
     const world = filled();
     const coordinate = { vec: [0], error: 1, adjustment: 0, height: 0 };
     const fields = { name: "", lockDelay: 0, behavior: "release", ttl: "", serviceChecks: undefined, checks: undefined } as const;
@@ -106,7 +106,7 @@ describe("a long answer", () => {
     }
   });
 
-  it("is none where little is asked for, in however large a catalog", () => {
+  it("Catalog.evaluateLong returns undefined for a small result in a large catalog", () => {
     const { catalog } = filled();
     const short: readonly Query[] = [
       { kind: "kvGet", key: "app/1/n0001" },
@@ -119,7 +119,7 @@ describe("a long answer", () => {
     for (const query of short) assert.equal(catalog.evaluateLong(query), undefined, JSON.stringify(query));
   });
 
-  it("can be of a few large values", () => {
+  it("Catalog.isLong is true for a KV list of a few large values, but not for their keys", () => {
     const world = new World();
     for (let at = 0; at < 5; at++) world.set(`large/${at}`, "x".repeat(300_000));
     assert.equal(world.catalog.isLong({ kind: "kvList", prefix: "large/" }), true);

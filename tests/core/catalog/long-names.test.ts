@@ -3,7 +3,7 @@ import { checkFields, registration, serviceFields } from "../../support/registra
 import { Rig } from "../agent/acl/rig.ts";
 
 describe("a registration with many checks", () => {
-  it("is refused if each check would copy a long name", () => {
+  it("a registration is rejected when 1,000 checks would each copy a very long node or service name", () => {
     const rig = new Rig();
     const long = "a".repeat(100_000);
     const service = serviceFields("s", { service: long });
@@ -17,7 +17,7 @@ describe("a registration with many checks", () => {
 });
 
 describe("a name with the characters that separate the parts of keys", () => {
-  it("is read and removed like any other", () => {
+  it("a node, service and check with index separator bytes in their names can be read and deregistered", () => {
     const rig = new Rig();
     const name = "A\0b\u0001";
     rig.apply(registration(name, { service: serviceFields(name), checks: [checkFields(name, { serviceId: name })] }));
@@ -32,7 +32,7 @@ describe("a name with the characters that separate the parts of keys", () => {
 });
 
 describe("the count of service names", () => {
-  it("has each name once, whatever its case, its instances and the names that begin with it", () => {
+  it("Catalog.countServiceNames counts each distinct name once, ignoring case", () => {
     const rig = new Rig();
     const before = rig.catalog.countServiceNames();
     for (const [at, service] of ["web", "WEB", "web", "web\0", "web\u0001", "web-2"].entries())

@@ -80,7 +80,7 @@ function answers(catalog: Catalog): unknown[] {
 }
 
 describe("the list of services", () => {
-  it("is after each command what a scan of all instances finds", () => {
+  it("the cached service list equals a scan of all instances after each random command", () => {
     fc.assert(
       fc.property(history, (commands) => {
         const catalog = new Catalog();
@@ -94,8 +94,8 @@ describe("the list of services", () => {
   });
 });
 
-describe("the catalog, whatever was applied", () => {
-  it("comes to the same state on every server, and again from a snapshot and the rest of the log", () => {
+describe("the catalog after random commands", () => {
+  it("the catalog reaches the same state from a full log replay as from a snapshot plus the rest", () => {
     fc.assert(
       fc.property(history, fc.nat(60), (commands, cut) => {
         const whole = applied(commands);
@@ -111,7 +111,7 @@ describe("the catalog, whatever was applied", () => {
     );
   });
 
-  it("gives a snapshot that passes the checks of an operator's restore", () => {
+  it("a snapshot of any catalog state passes restore validation", () => {
     fc.assert(
       fc.property(history, (commands) => {
         const reader = new SnapshotReader(new Tables(new Watches()), "untrusted");
@@ -121,7 +121,7 @@ describe("the catalog, whatever was applied", () => {
     );
   });
 
-  it("comes back from Consul's format with every row as it was", async () => {
+  it("every catalog row round-trips through Consul's snapshot format", async () => {
     const crypto = createCrypto();
     const rowsOf = (catalog: Catalog) => {
       const { tables, kvIndex } = catalog.snapshot("operator");
@@ -139,7 +139,7 @@ describe("the catalog, whatever was applied", () => {
     );
   });
 
-  it("gives a snapshot of the moment it was taken, while writes go on, in chunks cut anywhere", () => {
+  it("a catalog snapshot is unaffected by later writes and restores from chunks of any size", () => {
     fc.assert(
       fc.property(history, history, fc.integer({ min: 1, max: 50 }), (before, after, size) => {
         const catalog = applied(before);
@@ -161,7 +161,7 @@ describe("the catalog, whatever was applied", () => {
     );
   });
 
-  it("does nothing at all when it refuses", () => {
+  it("a rejected command leaves the catalog unchanged and wakes no watcher", () => {
     fc.assert(
       fc.property(history, (commands) => {
         const catalog = new Catalog();
@@ -191,7 +191,7 @@ describe("the catalog, whatever was applied", () => {
     );
   });
 
-  it("wakes each watcher whose answer changed, lets its index pass, and marks stale who need not wake", () => {
+  it("the catalog wakes watchers, raises the index and invalidates caches when a query's result changes", () => {
     fc.assert(
       fc.property(history, (commands) => {
         const catalog = new Catalog();
@@ -224,7 +224,7 @@ describe("the catalog, whatever was applied", () => {
     );
   });
 
-  it("keeps keys as a plain map would", () => {
+  it("the KV store matches a Map model under random operations", () => {
     fc.assert(
       fc.property(fc.array(anyKvOp, { maxLength: 80 }), (ops) => {
         const catalog = new Catalog();
@@ -270,7 +270,7 @@ describe("the catalog, whatever was applied", () => {
     );
   });
 
-  it("owns what it keeps: a command's bytes may be written to once it is applied", () => {
+  it("the catalog copies a KV value, so that changing the command's buffer has no effect", () => {
     const catalog = new Catalog();
     const value = Uint8Array.of(1, 2, 3);
     catalog.apply(1, { kind: "kv", op: { op: "set", key: "a", value, flags: 0 }, now: 0 });
@@ -278,7 +278,7 @@ describe("the catalog, whatever was applied", () => {
     assert.deepEqual([...(catalog.evaluate({ kind: "kvGet", key: "a" }).answer?.value ?? [])], [1, 2, 3]);
   });
 
-  it("lets only existing sessions hold locks, and ends all that a session held with it", () => {
+  it("the catalog never keeps a lock without its session, or a check or session without its node", () => {
     fc.assert(
       fc.property(history, (commands) => {
         const catalog = applied(commands);
@@ -294,7 +294,7 @@ describe("the catalog, whatever was applied", () => {
     );
   });
 
-  it("restores from bytes that nobody vouches for, or refuses them and stays as it was", () => {
+  it("Catalog.restore of corrupted bytes either succeeds or throws snapshot-corrupt and changes nothing", () => {
     const good = concat([
       ...applied([{ kind: "kv", op: { op: "set", key: "k", value: new Uint8Array(3), flags: 0 }, now: 0 }]).snapshot(),
     ]);
@@ -324,7 +324,7 @@ describe("the catalog, whatever was applied", () => {
     );
   });
 
-  it("reads no more snapshots at once than its bound, and frees those that were left", () => {
+  it("the catalog allows eight open snapshots and frees released or abandoned ones", () => {
     const catalog = applied([]);
     const snapshots = Array.from({ length: 8 }, () => catalog.snapshot());
     assert.throws(

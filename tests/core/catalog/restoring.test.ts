@@ -66,7 +66,7 @@ const rejected = (result: CommandResult): string =>
   result.kind === "rejected" ? result.message : `not rejected: ${result.kind}`;
 
 describe("restoring an operator's snapshot", () => {
-  it("brings back what was there, and takes away what was not", () => {
+  it("a snapshot restore brings back saved keys and removes newer ones", () => {
     const server = new Server();
     server.apply(set("a", "1"), set("b", "2"));
     const backup = server.backup();
@@ -75,7 +75,7 @@ describe("restoring an operator's snapshot", () => {
     assert.deepEqual([server.value("a"), server.value("b"), server.value("c")], ["1", "2", undefined]);
   });
 
-  it("at the start of a cluster is refused once a leader has begun its work, at whichever step", () => {
+  it("an onlyIfNew snapshot restore is rejected if a leader is established before any of its steps", () => {
     const origin = new Server();
     origin.apply(set("a", "old"));
     const steps = restoring(origin.backup()).map((step): Command => ({ ...step, onlyIfNew: true }) as Command);
@@ -89,7 +89,7 @@ describe("restoring an operator's snapshot", () => {
     assert.deepEqual(new Server().apply(...steps), { kind: "done" });
   });
 
-  it("gives any state back as it was", () => {
+  it("a snapshot restore reproduces any random catalog state, for any chunk size", () => {
     fc.assert(
       fc.property(history, history, fc.integer({ min: 1, max: 300 }), (before, after, size) => {
         const old = new Server();
@@ -108,7 +108,7 @@ describe("restoring an operator's snapshot", () => {
     );
   });
 
-  it("of a longer log lifts the index above everything in it, for good", () => {
+  it("restoring a snapshot with a higher index raises the catalog's index, also across a restart", () => {
     const long = new Server(1000);
     long.apply(set("a", "1"));
     const fresh = new Server();
@@ -121,7 +121,7 @@ describe("restoring an operator's snapshot", () => {
     assert.equal(again.catalog.evaluate({ kind: "kvGet", key: "c" }).answer?.modifyIndex, 1003);
   });
 
-  it("of an older state of the same log moves no index back", () => {
+  it("restoring an older snapshot of the same cluster does not lower the index", () => {
     const server = new Server();
     server.apply(set("a", "1"));
     const backup = server.backup();
@@ -130,7 +130,7 @@ describe("restoring an operator's snapshot", () => {
     assert.equal(server.catalog.lastIndex, server.index);
   });
 
-  it("wakes everyone who waits, once it has ended and not before", () => {
+  it("a snapshot restore wakes watchers only when it completes", () => {
     const server = new Server();
     server.apply(set("a", "1"));
     const commands = restoring(server.backup());
@@ -142,7 +142,7 @@ describe("restoring an operator's snapshot", () => {
     assert.deepEqual(woken, [true]);
   });
 
-  it("comes out the same on a server that started from a snapshot taken anywhere within it", () => {
+  it("a snapshot restore gives the same state on a server that restarted in the middle of it", () => {
     fc.assert(
       fc.property(history, history, fc.integer({ min: 50, max: 500 }), fc.nat(40), (before, after, size, cut) => {
         const old = new Server(500);
@@ -163,7 +163,7 @@ describe("restoring an operator's snapshot", () => {
     );
   });
 
-  it("leaves the state alone when a part is missing, and forgets what had come", () => {
+  it("a snapshot restore with a missing chunk is discarded and leaves the state unchanged", () => {
     const server = new Server();
     server.apply(set("a", "1"));
     const commands = restoring(server.backup(), "r1", 20);
@@ -171,20 +171,20 @@ describe("restoring an operator's snapshot", () => {
     const missing = server.apply(...commands.slice(0, 2), commands[3] as Command);
     assert.equal(rejected(missing), "Cannot restore: a part of the snapshot is missing");
     assert.equal(server.catalog.restoringId, undefined);
-    assert.match(rejected(server.apply(commands.at(-1) as Command)), /^The restore was given up/);
+    assert.match(rejected(server.apply(commands.at(-1) as Command)), /^The restore was aborted/);
     assert.equal(server.value("a"), "2");
     const short = server.apply(commands[0] as Command, commands.at(-1) as Command);
     assert.equal(rejected(short), "Cannot restore: a part of the snapshot is missing");
     assert.equal(server.value("a"), "2");
   });
 
-  it("that another begins in the middle of is forgotten", () => {
+  it("a new snapshot restore supersedes one in progress", () => {
     const server = new Server();
     server.apply(set("a", "1"));
     const backup = server.backup();
     const first = restoring(backup, "r1", 20);
     server.apply(...first.slice(0, 3), { kind: "restoreBegin", id: "r2" });
-    assert.match(rejected(server.apply(first[3] as Command)), /another was begun/);
+    assert.match(rejected(server.apply(first[3] as Command)), /replaced by another restore/);
     assert.equal(server.catalog.restoringId, "r2");
     server.apply({ kind: "restoreDiscard", id: "r1" });
     assert.equal(server.catalog.restoringId, "r2");
@@ -192,7 +192,7 @@ describe("restoring an operator's snapshot", () => {
     assert.equal(server.catalog.restoringId, undefined);
   });
 
-  it("survives any bytes: restored or refused, never half", () => {
+  it("a snapshot restore of corrupted bytes applies completely or not at all", () => {
     const server = new Server();
     server.apply(set("a", "1"), set("b", "2"));
     const backup = server.backup();
@@ -218,7 +218,7 @@ describe("restoring an operator's snapshot", () => {
   });
 });
 
-describe("an operator's snapshot made by hand", () => {
+describe("snapshot validation", () => {
   const frame = (value: unknown): Bytes => {
     const encoded = encode(value);
     const length = new Uint8Array(4);
@@ -243,20 +243,20 @@ describe("an operator's snapshot made by hand", () => {
     [
       "with a node whose name is a number",
       made("nodes", { ...node, node: 5, createIndex: 1, modifyIndex: 1 }),
-      "a row of nodes has a wrong field node",
+      "a row of nodes has an invalid field node",
     ],
     [
       "with metadata that is a list",
       made("nodes", { ...node, meta: [], createIndex: 1, modifyIndex: 1 }),
-      'the row "n" of nodes has a wrong field meta',
+      'the row "n" of nodes has an invalid field meta',
     ],
     [
-      "with a row from the future",
+      "with a node index above its last index",
       made("nodes", { ...node, createIndex: 1, modifyIndex: 10 }),
       'the row "n" of nodes has an index out of order',
     ],
     [
-      "with a key from the future",
+      "with a key index above its last index",
       made("kv", ["a", emptyBytes, 0, 0, undefined, 1, 10]),
       'the row "a" of kv has an index out of order',
     ],
@@ -271,26 +271,30 @@ describe("an operator's snapshot made by hand", () => {
         createIndex: 1,
         modifyIndex: 1,
       }),
-      'the row "n" "c" of checks has a wrong field since',
+      'the row "n" "c" of checks has an invalid field since',
     ],
-    ["with a key that has too little", made("kv", ["a", emptyBytes]), 'the row "a" of kv has a wrong field flags'],
-    ["with a topic from the future", made("indexes", ["nodes", 10]), 'the row "nodes" of indexes has an index out of order'],
+    ["with a truncated KV row", made("kv", ["a", emptyBytes]), 'the row "a" of kv has an invalid field flags'],
     [
-      "with a session of no node",
+      "with a table index above its last index",
+      made("indexes", ["nodes", 10]),
+      'the row "nodes" of indexes has an index out of order',
+    ],
+    [
+      "with a session on a missing node",
       made("sessions", { ...session, createIndex: 1, modifyIndex: 1 }),
-      `the row "n" "${session.id}" of sessions names a node that is not there`,
+      `the row "n" "${session.id}" of sessions names a node that does not exist`,
     ],
     [
-      "with a lock of nobody",
+      "with a lock held by a missing session",
       made("kv", ["a", emptyBytes, 0, 1, session.id, 1, 1]),
-      'the row "a" of kv names a session that is not there',
+      'the row "a" of kv names a session that does not exist',
     ],
     ["with an unknown table", made("secrets", ["a"]), "table secrets is unknown: it was made by a later version"],
-    ["with an index beyond any log", made("kv", [], ["proconsul-catalog", 1, 2 ** 52, 1, 0]), "its index is out of range"],
+    ["with an out-of-range index", made("kv", [], ["proconsul-catalog", 1, 2 ** 52, 1, 0]), "its index is out of range"],
     ["of another program", made("kv", [], ["other", 1, 1, 1, 0]), "it is not a catalog snapshot"],
   ];
   for (const [what, backup, reason] of cases) {
-    it(`${what} is refused`, () => {
+    it(`the catalog refuses to restore a snapshot ${what}`, () => {
       const server = new Server();
       assert.equal(
         rejected(server.apply(...restoring(backup).slice(0, 2))),
@@ -301,8 +305,8 @@ describe("an operator's snapshot made by hand", () => {
   }
 });
 
-describe("the index of an answer after a restore", () => {
-  it("is above all earlier ones, also after a restart, except that a key keeps its ModifyIndex", () => {
+describe("query indexes after a restore", () => {
+  it("query indexes after a restore exceed all earlier ones, except that a key keeps its ModifyIndex", () => {
     const server = new Server();
     server.apply(set("a", "saved"));
     const backup = server.backup();

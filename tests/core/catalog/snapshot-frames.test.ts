@@ -34,7 +34,7 @@ function saved(commands: readonly Command[]): number[] {
 }
 
 describe("a snapshot", () => {
-  it("holds a service whose proxy nests as deep as a command may", () => {
+  it("a catalog snapshot round-trips a proxy configuration at the maximum nesting depth", () => {
     const nested = (depth: number): JsonObject => (depth === 1 ? {} : { a: nested(depth - 1) });
     // The command and the service around the proxy take two levels.
     const deepest = registering("web", { proxy: nested(commandDepthMax - 2) });
@@ -47,7 +47,7 @@ describe("a snapshot", () => {
     saved([deepest]);
   });
 
-  it("has large rows in frames of their own: services, and keys", () => {
+  it("a catalog snapshot puts large services and keys in separate frames", () => {
     const text = "x".repeat(frameBytesAim);
     const services = Array.from({ length: 20 }, (_, at) => registering(`s${at}`, { tags: [text] }));
     const keys = Array.from({ length: 20 }, (_, at): Command => {

@@ -11,7 +11,7 @@ function watched(watches: Watches, names: Readonly<Record<string, readonly strin
 }
 
 describe("watches", () => {
-  it("fire once per flush, however often and on however many of their topics they are touched", () => {
+  it("a catalog watcher fires once per flush, however often its topics are touched", () => {
     const watches = new Watches();
     const fired = watched(watches, { both: ["nodes", "services"] });
     watches.touch("nodes");
@@ -27,7 +27,7 @@ describe("watches", () => {
     assert.deepEqual(fired, ["both", "both"]);
   });
 
-  it("that are many fire in parts, each once, and those of a replaced state know it", () => {
+  it("Watches.flush can pause and resume without firing a watcher twice or losing the abandoned flag", () => {
     const watches = new Watches();
     const fired: string[] = [];
     for (const name of ["a", "b", "c"])
@@ -50,7 +50,7 @@ describe("watches", () => {
     assert.deepEqual(fired.slice(3), ["a anew", "b anew", "c anew"]);
   });
 
-  it("of a key fire for that key; of a prefix for all below it, and for the prefix itself", () => {
+  it("Watches.touchKey fires the watchers of the key, its prefixes and the KV table", () => {
     const watches = new Watches();
     const fired = watched(watches, {
       key: [topics.kvKey("a/b")],
@@ -66,7 +66,7 @@ describe("watches", () => {
     assert.deepEqual(fired.sort(), ["above", "key", "root", "self", "table"]);
   });
 
-  it("agree with comparing every key with every prefix", () => {
+  it("Watches.touchKey fires exactly the matching prefix watchers for random keys", () => {
     const text = fc.string({ unit: fc.constantFrom("a", "b", "/"), maxLength: 4 });
     fc.assert(
       fc.property(fc.array(text, { maxLength: 8 }), fc.array(text, { maxLength: 4 }), (prefixes, keys) => {
@@ -88,7 +88,7 @@ describe("watches", () => {
     );
   });
 
-  it("wake for a deleted tree as for each of its keys", () => {
+  it("Watches.touchTree fires the same watchers as touching each deleted key", () => {
     const text = fc.string({ unit: fc.constantFrom("a", "b", "/"), maxLength: 4 });
     fc.assert(
       fc.property(fc.array(text), fc.array(text), fc.array(text), text, (keys, watchedKeys, watchedPrefixes, prefix) => {
@@ -115,7 +115,7 @@ describe("watches", () => {
     );
   });
 
-  it("do not fire after unwatch, not even when they were due", () => {
+  it("a catalog watcher does not fire after unwatch, even if it was already due", () => {
     const watches = new Watches();
     const fired: string[] = [];
     const unwatch = watches.watch(["nodes"], () => fired.push("first"));
@@ -127,7 +127,7 @@ describe("watches", () => {
     assert.deepEqual(fired, ["second"]);
   });
 
-  it("may be made and ended while others fire", () => {
+  it("catalog watchers can be added and removed during a flush", () => {
     const watches = new Watches();
     const fired: string[] = [];
     let unwatchLast = (): void => {};
@@ -145,7 +145,7 @@ describe("watches", () => {
     assert.deepEqual(fired, ["first", "first", "made"]);
   });
 
-  it("are all told when the state is replaced", () => {
+  it("Watches.abandon notifies all watchers that the state was replaced", () => {
     const watches = new Watches();
     const told: boolean[] = [];
     watches.watch(["nodes"], (abandoned) => told.push(abandoned));
@@ -158,7 +158,7 @@ describe("watches", () => {
     assert.deepEqual(told, [true, false]);
   });
 
-  it("let followers compare without being woken", () => {
+  it("Watches.follow flags later changes to its topics without a flush", () => {
     const watches = new Watches();
     watches.touch("nodes");
     const follower = watches.follow(["nodes", topics.kvPrefix("a")]);
@@ -172,7 +172,7 @@ describe("watches", () => {
     assert.equal(watches.topicCount, 0);
   });
 
-  it("cost a write nothing where nobody watches its rows", () => {
+  it("Watches.touchKey fires none of 50,000 unrelated watchers over 500,000 writes", () => {
     const watches = new Watches();
     let fired = 0;
     for (let at = 0; at < 50_000; at++)

@@ -4,8 +4,8 @@ import { assert, describe, it } from "../../support/harness.ts";
 
 const endless = { read: () => Promise.resolve(new Uint8Array(10)) };
 
-describe("a byte budget", () => {
-  it("is shared by all sources: what one holds the other cannot have, until it is settled", async () => {
+describe("ByteBudget", () => {
+  it("MeteredSource rejects a read beyond a shared ByteBudget until another source releases its bytes", async () => {
     const budget = new ByteBudget(25);
     const [first, second] = [new MeteredSource(endless, budget), new MeteredSource(endless, budget)];
     await first.read();
@@ -19,7 +19,7 @@ describe("a byte budget", () => {
     assert.equal(budget.take(1), false);
   });
 
-  it("leaves as much to all others as one who shares it holds", () => {
+  it("a ByteBudget share may hold no more than remains free for the others", () => {
     const budget = new ByteBudget(60);
     const [first, second, third] = [budget.share(), budget.share(), budget.share()];
     assert.equal(first.take(31), false);
@@ -34,7 +34,7 @@ describe("a byte budget", () => {
     assert.equal(second.take(1), false);
   });
 
-  it("the end of a source costs nothing", async () => {
+  it("MeteredSource reads end of stream with an empty budget", async () => {
     const source = new MeteredSource({ read: () => Promise.resolve(undefined) }, new ByteBudget(0));
     assert.equal(await source.read(), undefined);
   });

@@ -9,13 +9,13 @@ const names = [0, 1, 58, 59, 61, 62, 300, 70_000].flatMap((length) =>
   ["", "\ufeff", "\ufeff\ufeff"].map((marks) => marks + "a".repeat(length)),
 );
 
-describe("a text keeps the byte order marks at its beginning", () => {
-  it("in the log and in snapshots", () => {
+describe("leading byte order marks", () => {
+  it("CBOR preserves leading byte order marks in keys and strings", () => {
     const value = names.map((name) => ({ [name]: name, bytes: new TextEncoder().encode(name) }));
     for (const decode of [cbor.decode, cbor.decodeInPlace]) assert.deepEqual(decode(cbor.encode(value)), value);
   });
 
-  it("in a call", () => {
+  it("msgpack preserves leading byte order marks in RPC string fields", () => {
     for (const Name of names) {
       const fields = new Fields(msgpack.decode(msgpack.encode({ Name })));
       assert.deepEqual([fields.text("Name"), exactText(fields, "Name")], [Name, Name]);

@@ -18,7 +18,7 @@ function nested(depth: number): unknown {
 }
 
 describe("cbor", () => {
-  it("a command with bytes, bigint flags and undefined fields comes back as it went in", () => {
+  it("CBOR round-trips a command with bytes, bigint flags and undefined fields", () => {
     const command = {
       kind: "kv",
       op: { op: "cas", key: "config/ä", value: bytes(0, 1, 255), flags: 2n ** 64n - 1n, index: 2 ** 40 + 1 },
@@ -30,7 +30,7 @@ describe("cbor", () => {
     assert.deepEqual(tryDecode(encode(command))?.value, command);
   });
 
-  it("every plain value survives", () => {
+  it("CBOR round-trips random plain values", () => {
     const plain = fc.letrec((tie) => ({
       value: fc.oneof(
         { depthSize: "small" },
@@ -62,12 +62,12 @@ describe("cbor", () => {
     assert.deepEqual(decodeInPlace(bytes(0x82, 0x78, 1, 0x61, 0x59, 0, 1, 255)), ["a", bytes(255)]);
   });
 
-  it("a map of more than 65535 keys survives", () => {
+  it("CBOR round-trips a map with more than 65,535 keys", () => {
     const large = Object.fromEntries(Array.from({ length: 70_000 }, (_, at) => [`k${at}`, at]));
     assert.deepEqual(tryDecode(encode(large))?.value, large);
   });
 
-  it("bytes decoded in place are views of what was read, and everything else is as ever", () => {
+  it("CBOR decodeInPlace returns byte strings as views of its input", () => {
     const value = { key: "a", value: bytes(1, 2, 3), list: [bytes(), 2n ** 63n, undefined] };
     const encoded = encode(value);
     const decoded = decodeInPlace(encoded) as typeof value;
@@ -77,7 +77,7 @@ describe("cbor", () => {
     assert.throws(() => decodeInPlace(bytes(0xc0, 0)), /Cannot decode a record: tag 0 is not allowed/);
   });
 
-  it("decoded bytes are copies of what was read", () => {
+  it("CBOR decode returns byte strings as copies of its input", () => {
     const encoded = encode({ data: bytes(1, 2, 3) });
     const decoded = (decode(encoded) as { data: Uint8Array }).data;
     encoded.fill(0);
@@ -86,7 +86,7 @@ describe("cbor", () => {
     assert.equal(encoded.constructor, Uint8Array);
   });
 
-  it("bytes encoded earlier do not change when more is encoded, large or small", () => {
+  it("CBOR encode does not overwrite earlier results", () => {
     const kept: { value: unknown; encoded: Uint8Array; copy: Uint8Array }[] = [];
     for (let round = 0; round < 400; round++) {
       const value = { round, text: "x".repeat(round % 17 === 0 ? 30_000 : round) };
@@ -99,7 +99,7 @@ describe("cbor", () => {
     }
   });
 
-  it("bytes to be copied at once are the same, and lie over no earlier ones", () => {
+  it("CBOR encodeToCopy produces the same bytes as encode and overwrites no earlier result", () => {
     assert.deepEqual(decode(firstLarge), [1, new Uint8Array(300_000).fill(7)]);
     const sizes = [10, 3000, 20_000, 70_000, 300_000, 10];
     const earlier: (readonly [Uint8Array, number])[] = [];
@@ -114,7 +114,7 @@ describe("cbor", () => {
     assert.ok(encode("small").buffer.byteLength <= 128 * 1024, "what a large one needed is not kept for small ones");
   });
 
-  it("what a large value needed is not kept for small ones, also when it was refused", () => {
+  it("CBOR encode releases its large buffer after a large value, even a rejected one", () => {
     const large = new Uint8Array(5_000_000);
     const attempts = [
       () => void encode(large),
@@ -128,7 +128,7 @@ describe("cbor", () => {
     }
   });
 
-  it("tags, records, indefinite lengths, odd keys, deep nesting, tails and cuts are refused", () => {
+  it("CBOR decode rejects tags, indefinite lengths, non-string keys, deep nesting and wrong lengths", () => {
     const refused: [string, Uint8Array][] = [
       ["bignum", bytes(0xc2, 0x41, 1)],
       ["negative bignum", bytes(0xc3, 0x41, 1)],
@@ -155,13 +155,13 @@ describe("cbor", () => {
     for (let length = 0; length < whole.length; length++) assert.equal(tryDecode(whole.subarray(0, length)), undefined);
   });
 
-  it("nesting is allowed up to the limit and refused beyond, both ways", () => {
+  it("CBOR round-trips nesting up to depthMax and refuses to encode deeper values", () => {
     assert.deepEqual(tryDecode(encode(nested(depthMax)))?.value, nested(depthMax));
     assert.throws(() => encode(nested(depthMax + 1)), { code: "bad-request" });
     assert.throws(() => encode(nested(1_000_000)), { code: "bad-request" });
   });
 
-  it("what is not plain data is not encoded", () => {
+  it("CBOR encode rejects values that are not plain data", () => {
     for (const value of [
       new Set([1]),
       new Map([[1, 2]]),
@@ -176,7 +176,7 @@ describe("cbor", () => {
     assert.deepEqual(tryDecode(encode({ after: "an error" }))?.value, { after: "an error" });
   });
 
-  it("random bytes are refused or decoded, never thrown at", () => {
+  it("CBOR tryDecode never throws on random bytes", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (random) => {
         tryDecode(random);
@@ -185,7 +185,7 @@ describe("cbor", () => {
     );
   });
 
-  it("a damaged encoding is refused or decoded, never thrown at", () => {
+  it("CBOR tryDecode never throws on an encoding with a flipped bit", () => {
     const whole = encode({
       kind: "kv",
       op: { key: "a", value: bytes(1, 2, 3), flags: 2n ** 60n },

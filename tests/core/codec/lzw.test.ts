@@ -19,7 +19,7 @@ describe("lzw", () => {
     readFileSync(join(process.env.TEST_ROOT as string, "tests/vectors/lzw.json"), "utf8"),
   );
   for (const { name, hex, decoded } of cases) {
-    it(`reads and writes ${name} as Go does`, () => {
+    it(`LZW decodes and encodes the vector ${name} as Go does`, () => {
       const plain = lzwDecode(bytesOf(hex), 100_000);
       assert.equal(plain?.length, decoded.inputLen);
       if (decoded.inputHex !== undefined && decoded.inputHex.length === 2 * decoded.inputLen)
@@ -28,7 +28,7 @@ describe("lzw", () => {
     });
   }
 
-  it("any content goes there and back in both variants", () => {
+  it("LZW round-trips random content with and without a leading clear code", () => {
     const content = fc.oneof(
       fc.uint8Array({ maxLength: 2000 }),
       fc
@@ -45,7 +45,7 @@ describe("lzw", () => {
     );
   });
 
-  it("more than allowed, an early end and unassigned codes are refused", () => {
+  it("lzwDecode rejects oversized output, truncated input and unassigned codes", () => {
     const packed = lzwEncode(new Uint8Array(1000));
     assert.equal(lzwDecode(packed, 999), undefined);
     assert.equal(lzwDecode(packed.subarray(0, packed.length - 1), 1000), undefined);
@@ -53,13 +53,13 @@ describe("lzw", () => {
     assert.equal(lzwDecode(Uint8Array.of(0xff, 0xff, 0xff), 10), undefined);
   });
 
-  it("random bytes decode or are refused, and never to more than allowed", () => {
+  it("lzwDecode never exceeds its output limit on random bytes", () => {
     fc.assert(fc.property(fc.uint8Array({ maxLength: 3000 }), (noise) => assert.ok((lzwDecode(noise, 500)?.length ?? 0) <= 500)));
   });
 });
 
-describe("checks", () => {
-  it("crc32 is the IEEE one", () => {
+describe("checksums", () => {
+  it("crc32 computes the IEEE CRC-32", () => {
     assert.equal(crc32(utf8("123456789")), 0xcbf43926);
     assert.equal(crc32(new Uint8Array(0)), 0);
     for (let length = 1; length <= 40; length++) {
@@ -75,7 +75,7 @@ describe("checks", () => {
 });
 
 describe("logarithms", () => {
-  it("agree with the engine's to nine digits, and exactly at powers", () => {
+  it("log2, log10 and their ceiling variants agree with Math to nine digits", () => {
     for (let x = 1; x < 3000; x++) {
       assert.ok(Math.abs(log2(x) - Math.log2(x)) < 1e-9);
       assert.ok(Math.abs(log10(x) - Math.log10(x)) < 1e-9);

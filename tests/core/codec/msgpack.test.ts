@@ -33,7 +33,7 @@ function plain(value: Value | undefined): Value | undefined {
 }
 
 describe("msgpack", () => {
-  it("writes each integer in its smallest form", () => {
+  it("msgpack encodes each integer in its smallest form", () => {
     const forms: [number | bigint, string][] = [
       [0, "00"],
       [127, "7f"],
@@ -62,7 +62,7 @@ describe("msgpack", () => {
     }
   });
 
-  it("writes strings and bytes alike as raw, never as str8 or bin", () => {
+  it("msgpack encodes strings and bytes as raw by default, never as str8 or bin", () => {
     assert.equal(hexOf(""), "a0");
     assert.equal(hexOf("node"), "a46e6f6465");
     assert.equal(hexOf(new Uint8Array(0)), "a0");
@@ -73,21 +73,21 @@ describe("msgpack", () => {
     assert.equal(hexOf("ä"), "a2c3a4");
   });
 
-  it("writes str8 and bin8 when asked for the new dialect", () => {
+  it("msgpack encodes str8 and bin8 in the new dialect", () => {
     assert.equal(toHex(encode("x".repeat(36), { dialect: "new" })).slice(0, 4), "d924");
     assert.equal(toHex(encode(new Uint8Array(8), { dialect: "new" })), "c4080000000000000000");
   });
 
-  it("writes a struct's keys in ascending order and leaves undefined out", () => {
+  it("msgpack encodes struct keys in ascending order and omits undefined fields", () => {
     assert.equal(hexOf({ b: 1, a: null, c: undefined }), "82a161c0a16201");
   });
 
-  it("writes whole floats as floats when told so", () => {
+  it("msgpack encodes a whole number wrapped in Float as float64", () => {
     assert.equal(hexOf(new Float(0)), "cb0000000000000000");
     assert.equal(hexOf(0.5), "cb3fe0000000000000");
   });
 
-  it("reads str, bin and raw as the same bytes, and any key order", () => {
+  it("msgpack decodes str, bin and raw to the same bytes, and map keys in any order", () => {
     for (const hex of [
       "a3616263",
       "d903616263",
@@ -109,13 +109,13 @@ describe("msgpack", () => {
     assert.deepEqual(plain(decode(bytesOf("de0001a161c3"))), new Map([["a", true]]));
   });
 
-  it("reads each key as it is, also among thousands that are alike", () => {
+  it("msgpack decodes thousands of similar map keys without mixing them up", () => {
     const keys = ["", "é", "Ã©", ...Array.from({ length: 5000 }, (_, at) => `key ${at}`)];
     const encoded = encode(new Map(keys.map((key) => [key, 0])));
     for (const _ of ["first", "again"]) assert.deepEqual([...(decode(encoded) as Map<string, unknown>).keys()], keys);
   });
 
-  it("finds each field of a small or a large map, and of equal keys the last", () => {
+  it("msgpack Fields finds each field of a map, and the last of duplicate keys", () => {
     const key = fc.oneof(fc.constantFrom("", "a", "b", "ab", "é", "Ã©", "__proto__"), fc.string({ unit: "grapheme" }));
     fc.assert(
       fc.property(
@@ -135,14 +135,14 @@ describe("msgpack", () => {
     );
   });
 
-  it("a struct is zero only if none of its fields says anything", () => {
+  it("msgpack Fields.isZero is true only when every field has its zero value", () => {
     const isZero = (struct: Encodable) => new Fields(decode(encode(struct))).isZero;
     const zeros = { A: "", B: 0, C: false, D: null };
     assert.ok(isZero(zeros) && isZero({}) && isZero(null));
     for (const E of ["x", 1, -1, 0.5, Number.NaN, true, ["x"], { F: 1 }]) assert.equal(isZero({ ...zeros, E }), false, `${E}`);
   });
 
-  it("an encoded value stays the same while others are encoded, also in turns", () => {
+  it("msgpack encode overwrites neither earlier results nor an encodeList in progress", () => {
     const first = encode("first");
     const steps = encodeList(["a", undefined, "b"], { encodeItem: (item) => item });
     steps.next();
@@ -151,11 +151,11 @@ describe("msgpack", () => {
     assert.equal(text(decode(first) as Uint8Array), "first");
   });
 
-  it("skips extensions and reads them as nil", () => {
+  it("msgpack decodes extension types as nil", () => {
     assert.deepEqual(decode(bytesOf("93d40100c702010000c0")), [null, null, null]);
   });
 
-  it("refuses lengths its input does not hold, before making room for them", () => {
+  it("msgpack decode rejects a declared length that exceeds its input", () => {
     for (const hex of [
       "ddffffffff",
       "dfffffffff",
@@ -172,7 +172,7 @@ describe("msgpack", () => {
     }
   });
 
-  it("refuses millions of nothings: a byte each on the wire, two hundred in memory", () => {
+  it("msgpack decode rejects millions of tiny values but accepts a dense service list", () => {
     const list = (length: number, item: readonly number[]): Uint8Array => {
       const bytes = new Uint8Array(5 + length * item.length);
       for (let at = 5; at < bytes.length; at += item.length) bytes.set(item, at);
@@ -188,7 +188,7 @@ describe("msgpack", () => {
     assert.equal((decode(encode(services)) as ReadonlyMap<string, Value>).size, 300_000);
   });
 
-  it("refuses what follows the value, unknown types, keys that are no strings, and bottomless nesting", () => {
+  it("msgpack rejects trailing bytes, unknown types, non-string keys and excessive nesting", () => {
     assert.throws(() => decode(bytesOf("0101")), /follow/);
     assert.throws(() => decode(bytesOf("c1")), /unknown type 0xc1/);
     assert.throws(() => decode(bytesOf("810101")), /key/);
@@ -223,7 +223,7 @@ describe("msgpack", () => {
     return value as Value;
   };
 
-  it("any value goes there and back, whole and in pieces", async () => {
+  it("msgpack round-trips random values, whole and streamed in chunks", async () => {
     await fc.assert(
       fc.asyncProperty(encodable, fc.integer({ min: 1, max: 50 }), async (value, chunk) => {
         const bytes = encode(value);
@@ -236,7 +236,7 @@ describe("msgpack", () => {
     );
   });
 
-  it("a list is the same item by item, and as it came", async () => {
+  it("msgpack ValueReader reads a list item by item or as its encoded bytes", async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(encodable, { maxLength: 40 }), fc.integer({ min: 1, max: 50 }), async (items, chunk) => {
         const bytes = encode([items]);
@@ -254,7 +254,7 @@ describe("msgpack", () => {
     );
   });
 
-  it("a map is the same entry by entry", async () => {
+  it("msgpack ValueReader reads a map entry by entry", async () => {
     await fc.assert(
       fc.asyncProperty(fc.dictionary(fc.string(), encodable), fc.integer({ min: 1, max: 50 }), async (fields, chunk) => {
         const entries = Object.entries(fields);
@@ -271,7 +271,7 @@ describe("msgpack", () => {
     );
   });
 
-  it("the head of a list or a map is read in each of its forms, and nil has no items", async () => {
+  it("msgpack ValueReader.head reads list and map headers of every width, and nil as empty", async () => {
     const heads = [0, 15, 16, 65535, 65536].flatMap((length) => [
       { written: new Map(Array.from({ length }, (_, at) => [String(at), 0])), length, isMap: true },
       { written: Array.from({ length }, () => 0), length, isMap: false },
@@ -281,7 +281,7 @@ describe("msgpack", () => {
     await assert.rejects(new ValueReader(sourceOf(encode("text"))).head(), Malformed);
   });
 
-  it("random bytes decode or are malformed, whole and from a stream", async () => {
+  it("msgpack decode and ValueReader throw only Malformed for random bytes", async () => {
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ maxLength: 200 }), async (noise) => {
         let whole: Value | undefined;
@@ -300,7 +300,7 @@ describe("msgpack", () => {
     );
   });
 
-  it("a value larger than allowed is refused as soon as its length is known", async () => {
+  it("msgpack ValueReader rejects an oversized value from its length header alone", async () => {
     await assert.rejects(new ValueReader(sourceOf(bytesOf("da1000"))).value(4096), /larger than 4096/);
     await assert.rejects(new ValueReader(sourceOf(bytesOf("ddffffffff"))).value(4096), /larger than 4096/);
     await assert.rejects(new ValueReader(sourceOf(bytesOf("da1000"))).values(1, 4096), /larger than 4096/);

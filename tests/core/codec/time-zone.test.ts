@@ -19,7 +19,7 @@ function shown(zone: TimeZone | undefined, utcTime: string): string {
 }
 
 describe("a time zone", () => {
-  it("is read from a zone file: past changes, then the rule in its last line", () => {
+  it("readZoneFile applies a TZif file's past transitions, then its footer rule", () => {
     const zone = readZoneFile(zoneFile);
     for (const [moment, expected] of [
       ["2019-12-31T18:59:59Z", "2019-12-31T23:59:59.000+0500 AAA"],
@@ -31,13 +31,13 @@ describe("a time zone", () => {
       assert.equal(shown(zone, moment), expected);
   });
 
-  it("is undefined for bytes that are no zone file, and for a part of one", () => {
+  it("readZoneFile returns undefined for a truncated or non-TZif file", () => {
     const ruleStart = zoneFile.lastIndexOf(10, -2);
     for (let length = 0; length < ruleStart; length++) assert.equal(readZoneFile(zoneFile.slice(0, length)), undefined);
     assert.equal(readZoneFile(new TextEncoder().encode("UTC\n".repeat(40))), undefined);
   });
 
-  it("can be a rule, as in the variable TZ", () => {
+  it("parseZoneRule applies POSIX TZ rules and rejects invalid ones", () => {
     for (const [rule, moment, expected] of [
       ["JST-9", "2026-06-01T12:00:00Z", "2026-06-01T21:00:00.000+0900 JST"],
       ["<-0330>3:30", "2026-06-01T12:00:00Z", "2026-06-01T08:30:00.000-0330 -0330"],
@@ -58,7 +58,7 @@ describe("a time zone", () => {
 });
 
 describe("a date", () => {
-  it("is the platform's, whatever the century", () => {
+  it("calendarDate and dayNumber agree with Date in any century", () => {
     fc.assert(
       fc.property(fc.integer({ min: -700_000, max: 2_900_000 }), (number) => {
         const date = new Date(number * 86_400_000);

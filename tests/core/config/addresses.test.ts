@@ -21,7 +21,7 @@ function recordedMachine(): readonly NetworkAddress[] {
   ];
 }
 
-it("address templates mean what they mean to Consul", () => {
+it("expandTemplate matches Consul's recorded results for address templates", () => {
   const file = join(process.env["TEST_ROOT"] as string, "tests/cases/config/addresses.txt");
   const recorded = readFileSync(file, "utf8")
     .split("\n")
@@ -62,7 +62,8 @@ describe("an address template", () => {
     ['{{ printf "%s:%d" (index GetPrivateInterfaces 1).NetIP 8301 }}', "192.168.1.7:8301"],
   ];
   for (const [template, text] of good) {
-    it(`${template} is ${JSON.stringify(text)}`, () => assert.deepEqual(expandTemplate(template, host), { kind: "text", text }));
+    it(`address template ${template} expands to ${JSON.stringify(text)}`, () =>
+      assert.deepEqual(expandTemplate(template, host), { kind: "text", text }));
   }
 
   for (const template of [
@@ -85,16 +86,16 @@ describe("an address template", () => {
     "{{ range $ }}".repeat(20) + "{{ end }}".repeat(20),
     `{{ GetPrivateIP }}${" ".repeat(1024)}`,
   ]) {
-    it(`${template.slice(0, 80)} is refused`, () => assert.equal(expandTemplate(template, host).kind, "invalid"));
+    it(`expandTemplate rejects ${template.slice(0, 80)}`, () => assert.equal(expandTemplate(template, host).kind, "invalid"));
   }
 
-  it("of any text is filled in or refused, never crashed on", () => {
+  it("expandTemplate never throws on a random address template", () => {
     fc.assert(fc.property(fc.string(), (text) => void expandTemplate(`{{${text}}}`, host)));
   });
 });
 
 describe("a template within a longer text", () => {
-  it("may have conditions and variables, too", () => {
+  it("expandWithin expands embedded address templates with conditions and variables, and leaves others", () => {
     const problems: string[] = [];
     const filled = (text: string) => expandWithin("http", text, configHost(), problems);
     const lo = 'GetAllInterfaces | include "name" "lo"';

@@ -4,7 +4,7 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 import { configHost } from "./host.ts";
 
-describe("an entry with a provider", () => {
+describe("cloud auto-join entries", () => {
   for (const [text, options] of [
     ["  a=1   b=2 ", { a: "1", b: "2" }],
     ['a = 1 b = "x y"', { a: "1", b: "x y" }],
@@ -12,7 +12,8 @@ describe("an entry with a provider", () => {
     ["a= b=2 c=", { a: "", b: "2", c: "" }],
     ["label_selector=app=consul key=c2VjcmV0==", { label_selector: "app=consul", key: "c2VjcmV0==" }],
   ] as const)
-    it(`may have ${text}`, () => assert.deepEqual(parseDiscovery(`provider=p ${text}`), { provider: "p", options }));
+    it(`parseDiscovery parses the auto-join options ${text}`, () =>
+      assert.deepEqual(parseDiscovery(`provider=p ${text}`), { provider: "p", options }));
 
   for (const [text, message] of [
     ["provider=p a=1 a=2", /^a: duplicate key$/],
@@ -22,9 +23,9 @@ describe("an entry with a provider", () => {
     ['provider=p a="\\q"', /^a: put/],
     ["region=eu", /^provider: missing/],
   ] as const)
-    it(`is refused as ${text}`, () => assert.throws(() => parseDiscovery(text), { message }));
+    it(`parseDiscovery rejects the auto-join entry ${text}`, () => assert.throws(() => parseDiscovery(text), { message }));
 
-  it("is read as it was written, whatever its values are", () => {
+  it("auto-join entries with random values round-trip through formatDiscovery and parseDiscovery", () => {
     fc.assert(
       fc.property(fc.string({ unit: "grapheme" }), fc.string(), (a, b) => {
         const entry = { provider: "p", options: { a, b } };
@@ -33,14 +34,14 @@ describe("an entry with a provider", () => {
     );
   });
 
-  it("is shown without its values", () => {
+  it("withoutSecrets hides the option values of an auto-join entry", () => {
     assert.deepEqual(["10.0.0.1", 'provider=exec command="x -p y"'].map(withoutSecrets), [
       "10.0.0.1",
       "provider=exec command=hidden",
     ]);
   });
 
-  it("is checked with the configuration, and is no address template", async () => {
+  it("loadConfig validates a retry_join provider entry and does not expand it as an address template", async () => {
     const load = (entry: string) =>
       loadConfig({ ...emptySources, fragments: [JSON.stringify({ data_dir: "/data", retry_join: [entry] })] }, configHost());
     const entry = 'provider=exec command="docker ps --format {{.Names}}"';

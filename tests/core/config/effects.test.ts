@@ -128,10 +128,10 @@ function users(): string {
     .join("\n");
 }
 
-describe("a key that counts as built", () => {
+describe("implemented config keys", () => {
   const code = users();
   for (const row of configKeys.filter(({ status }) => status === "built")) {
-    it(`has an effect: ${row.key}`, async () => {
+    it(`config key ${row.key} changes a field that the agent reads`, async () => {
       const plain = await load();
       const changed = await load(asHcl(row.key, sampleOf(row))).catch((error: unknown) => assert.fail(messageOf(error)));
       const fields = differences({ ...plain, warnings: [] }, { ...changed, warnings: [] });

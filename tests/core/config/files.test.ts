@@ -4,9 +4,9 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { readCases } from "./cases.ts";
 import { configHost } from "./host.ts";
 
-describe("a configuration file is accepted, or refused in Consul's words", () => {
+describe("config file validation", () => {
   for (const { kind, title, input, outcome } of readCases("files.txt")) {
-    it(`${kind}: ${title}`, async () => {
+    it(`loadConfig validates the ${kind} file case: ${title}`, async () => {
       const file = `f.${kind}`;
       const host = configHost({ [file]: input });
       const said = await loadConfig({ ...emptySources, files: [file], validateOnly: true }, host).then(

@@ -21,9 +21,9 @@ function flagsOf(line: string): readonly GivenFlag[] {
   return given;
 }
 
-describe("flags of the agent are accepted, or refused in Consul's words", () => {
+describe("agent flag validation", () => {
   for (const { title, input, outcome } of readCases("flags.txt")) {
-    it(`${title}: ${input}`, async () => {
+    it(`agent flag validation, ${title}: ${input}`, async () => {
       const read = async (): Promise<string> => {
         await loadConfig(sourcesFromFlags(flagsOf(input)), configHost({ file: "x" }));
         return "starts";
@@ -34,13 +34,13 @@ describe("flags of the agent are accepted, or refused in Consul's words", () => 
 });
 
 describe("the flags of the agent", () => {
-  it("are Consul's 65, those of Atlas and of later releases, and ours, each with a help of its own", () => {
+  it("AGENT_FLAGS has 77 flags, each with a distinct help text", () => {
     assert.equal(AGENT_FLAGS.length, 77);
     assert.equal(new Set(AGENT_FLAGS.map((flag) => flag.help)).size, 77);
     assert.deepEqual(AGENT_FLAGS.map((flag) => flag.name).sort(), [...AGENT_FLAGS.map((flag) => flag.name)].sort());
   });
 
-  it("set the keys whose rows name them, with the rows' types", () => {
+  it("each agent flag matches the name and type of its config key", () => {
     const kinds: Record<string, string> = { strings: "list", map: "map", bool: "bool", int: "int", duration: "duration" };
     for (const row of configKeys) {
       if (row.flag === undefined) continue;
@@ -57,12 +57,12 @@ describe("the flags of the agent", () => {
     }
   });
 
-  it("give metadata as key:value, without a colon an empty value, the last of a key wins", () => {
+  it("-node-meta parses key:value, defaults to an empty value and keeps the last duplicate", () => {
     const { scalars } = sourcesFromFlags(flagsOf("-node-meta=a:b:c -node-meta=d -node-meta=a:e"));
     assert.deepEqual(scalars.get("node_meta"), { a: "e", d: "" });
   });
 
-  it("take typed values as they are", () => {
+  it("sourcesFromFlags accepts numbers, booleans and boolean strings as flag values", () => {
     const { scalars, devMode } = sourcesFromFlags([
       { name: "http-port", value: 1 },
       { name: "dev", value: true },
@@ -71,11 +71,11 @@ describe("the flags of the agent", () => {
     assert.deepEqual([scalars.get("ports.http"), devMode, scalars.get("server")], [1, true, true]);
   });
 
-  it("keep the order of files and directories", () => {
+  it("-config-file and -config-dir keep their command-line order", () => {
     assert.deepEqual(sourcesFromFlags(flagsOf("-config-dir=b -config-file=a -config-dir=c")).files, ["b", "a", "c"]);
   });
 
-  it("refuse a name that is none", () => {
+  it("sourcesFromFlags rejects an unknown flag", () => {
     assert.throws(() => sourcesFromFlags([{ name: "zz", value: "1" }]), { message: "flag provided but not defined: -zz" });
   });
 });

@@ -21,7 +21,7 @@ const hcl = (...fragments: readonly string[]): ConfigSources => ({ ...dev, fragm
 describe("config_entries.bootstrap", () => {
   const withEntry = (entry: string) => hcl(`config_entries { bootstrap = [{ ${entry} }] }`);
 
-  it("leaves out a kind for peering with a warning, and keeps what is for Envoy", async () => {
+  it("config_entries.bootstrap skips exported-services with a warning and keeps a mesh entry", async () => {
     const exported = await loadConfig(withEntry('kind = "exported-services", name = "default"'), configHost());
     assert.deepEqual(exported.bootstrapEntries, []);
     assert.match(exported.warnings.join(), /\[0\] is left out: the kind "exported-services"/);
@@ -29,21 +29,21 @@ describe("config_entries.bootstrap", () => {
     assert.deepEqual(mesh.bootstrapEntries, [{ Kind: "mesh", Name: "mesh", TransparentProxy: { MeshDestinationsOnly: true } }]);
   });
 
-  it("refuses a kind or a field that is mistyped", async () => {
+  it("config_entries.bootstrap rejects a misspelled kind or field", async () => {
     assert.match(await refusal(withEntry('kind = "mash"')), /invalid config entry kind/);
     assert.match(await refusal(withEntry('kind = "service-defaults", name = "a", protocl = "http"')), /invalid config key/);
   });
 });
 
 describe("defaults", () => {
-  it("of a server in development mode", async () => {
+  it("loadConfig returns the expected defaults in dev mode", async () => {
     const config = await loadConfig(dev, configHost());
     const { services, checks, warnings, sections, ...rest } = config;
     assert.deepEqual({ services, checks, warnings, sections }, { services: [], checks: [], warnings: [], sections: {} });
     assert.deepEqual(rest, devConfig);
   });
 
-  it("of a server", async () => {
+  it("loadConfig returns the expected defaults for a server outside dev mode", async () => {
     const host = configHost();
     const config = await loadConfig({ ...emptySources, fragments: ['data_dir="/var/x" server=true bootstrap=true'] }, host);
     const different = Object.fromEntries(
@@ -90,17 +90,17 @@ describe("defaults", () => {
     });
   });
 
-  it("of a client: it leaves on both signals", async () => {
+  it("loadConfig defaults a client agent to leaving on both SIGTERM and SIGINT", async () => {
     const config = await loadConfig({ ...emptySources, fragments: ['data_dir="x"'], validateOnly: true }, configHost());
     assert.deepEqual([config.server, config.leaveOnTerminate, config.skipLeaveOnInterrupt], [false, true, false]);
   });
 
-  it("of zero in Raft's tuning and the session TTL are the effective values", async () => {
+  it("loadConfig uses the default for a zero raft_trailing_logs, raft_snapshot_interval or session_ttl_min", async () => {
     const config = await loadConfig(hcl('raft_trailing_logs=0 raft_snapshot_interval="0s" session_ttl_min="0s"'), configHost());
     assert.deepEqual([config.raftTrailingLogs, config.raftSnapshotInterval, config.sessionTtlMin], [10240, 30_000, 10_000]);
   });
 
-  it("follow other keys: local script checks, the WAN address, the datacenter in small letters, slashes", async () => {
+  it("loadConfig derives local script checks and the WAN address, and normalizes datacenter and UI path", async () => {
     const config = await loadConfig(
       hcl('enable_script_checks=true advertise_addr="10.0.0.9" datacenter="DC2" ui_content_path="x"'),
       configHost(),
@@ -113,7 +113,7 @@ describe("defaults", () => {
 });
 
 describe("templates of addresses", () => {
-  it("are filled in for recursors and for the agents to join, and there alone split at spaces", async () => {
+  it("loadConfig expands address templates in recursors and join lists, splitting only those at spaces", async () => {
     const all = '{{ GetAllInterfaces | include \\"type\\" \\"IPv4\\" | join \\"address\\" \\" \\" }}';
     const config = await loadConfig(
       hcl(
@@ -129,7 +129,7 @@ describe("templates of addresses", () => {
     assert.deepEqual(config.recursors, [...new Set([found[0], "127.0.0.1", "dns.example:53"])]);
   });
 
-  it("that are wrong are refused with their key", async () => {
+  it("loadConfig rejects an invalid template in a join list or recursor and reports which", async () => {
     for (const key of ["start_join", "retry_join", "start_join_wan", "retry_join_wan"]) {
       const said = await refusal(hcl(`${key}=["{{ Nobody }}"]`));
       assert.equal(said, `1 error occurred:\n\t* ${key}: error parsing "{{ Nobody }}": function "Nobody" not defined`);
@@ -142,8 +142,8 @@ describe("templates of addresses", () => {
   });
 });
 
-describe("networks that members may be in", () => {
-  it("are refused as Consul refuses them: the first list that has a malformed one", async () => {
+describe("serf_lan_allowed_cidrs and serf_wan_allowed_cidrs", () => {
+  it("loadConfig reports invalid serf_lan_allowed_cidrs before invalid serf_wan_allowed_cidrs", async () => {
     assert.equal(
       await refusal(hcl('serf_wan_allowed_cidrs=["q"] serf_lan_allowed_cidrs=["10.0.0.0/8", "zz", "1.2.3.4"]')),
       "serf_lan_allowed_cidrs: 2 errors occurred:\n\t* invalid cidr: zz\n\t* invalid cidr: 1.2.3.4",
@@ -155,13 +155,13 @@ describe("networks that members may be in", () => {
   });
 });
 
-describe("sources", () => {
+describe("config sources", () => {
   const files = {
     "a.hcl": 'recursors=["2.2.2.2"] node_name="file" node_meta { a="file" b="file" } service { name="one" }',
     "b.json": '{"recursors":["3.3.3.3"], "node_meta":{"b":"second"}, "services":[{"name":"two"}], "service":{"name":"three"}}',
   };
 
-  it("come in Consul's order: list flags, files, other flags, fragments", async () => {
+  it("loadConfig merges sources in Consul's order: list flags, files, other flags, -hcl fragments", async () => {
     const config = await loadConfig(
       {
         ...dev,
@@ -186,7 +186,7 @@ describe("sources", () => {
     );
   });
 
-  it("of a directory are its .hcl and .json files by name, not those of directories inside", async () => {
+  it("loadConfig reads a directory's files in name order, skipping other extensions and subdirectories", async () => {
     const host = configHost({
       "d/b.hcl": 'node_name="b"',
       "d/a.hcl": 'node_name="a"',
@@ -198,7 +198,7 @@ describe("sources", () => {
     assert.deepEqual(config.warnings, ["skipping file d/c.txt, extension must be .hcl or .json, or config format must be set"]);
   });
 
-  it("bring no warning about the certificates and keys beside them that they name", async () => {
+  it("loadConfig does not warn about skipping the TLS files that the configuration references", async () => {
     const host = configHost({
       "d/tls.hcl": 'ca_file = "d/ca.pem" tls { defaults { cert_file = "./d/a.pem" key_file = "d/a-key.pem" } }',
       ...Object.fromEntries(["ca", "a", "a-key", "unused"].map((name) => [`d/${name}.pem`, "not read"])),
@@ -207,7 +207,7 @@ describe("sources", () => {
     assert.deepEqual(warnings.join().match(/(?<=skipping file )[^,]+/g), ["d/unused.pem"]);
   });
 
-  it("all have the format that is forced", async () => {
+  it("-config-format applies to every file regardless of its extension", async () => {
     const config = await loadConfig({ ...dev, files: ["c.txt"], format: "json" }, configHost({ "c.txt": '{"node_name":"c"}' }));
     assert.equal(config.nodeName, "c");
     assert.match(
@@ -216,7 +216,7 @@ describe("sources", () => {
     );
   });
 
-  it("that are not UTF-8 are refused in HCL with the place, and fixed in JSON", async () => {
+  it("loadConfig rejects invalid UTF-8 in HCL with its position, and replaces it in JSON", async () => {
     const host = configHost({
       "a.hcl": Uint8Array.from([0x61, 0x3d, 0x0a, 0x22, 0xff, 0x22]),
       "b.json": Uint8Array.from([...'{"node_name":"x'].map((letter) => letter.charCodeAt(0)).concat([0xff, 0x22, 0x7d])),
@@ -227,12 +227,12 @@ describe("sources", () => {
     assert.equal((await loadConfig({ ...dev, files: ["b.json"] }, host)).nodeName, "x\ufffd");
   });
 
-  it("larger than the limit are refused", async () => {
+  it("loadConfig rejects a file larger than 4 MiB", async () => {
     const said = await refusal({ ...dev, files: ["a.hcl"] }, { "a.hcl": `#${"x".repeat(4 * 1024 * 1024)}` });
     assert.equal(said, "failed to parse a.hcl: larger than 4194304 bytes");
   });
 
-  it("may hold sections that plugins own, and pass them on unread", async () => {
+  it("loadConfig passes through sections that plugins declare and rejects undeclared ones", async () => {
     const config = await loadConfig({ ...hcl('mine { a = 1 b = ["x"] }'), sections: ["mine", "absent"] }, configHost());
     assert.deepEqual(config.sections, { mine: [{ a: 1, b: ["x"] }] });
     assert.match(await refusal(hcl("mine { a = 1 }")), /invalid config key mine/);
@@ -240,7 +240,7 @@ describe("sources", () => {
 });
 
 describe("telemetry", () => {
-  it("takes a metrics server's address, and says what is wrong with rules of the filter", async () => {
+  it("loadConfig parses telemetry.statsd_address and warns about invalid prefix_filter rules", async () => {
     const { telemetry, warnings } = await loadConfig(
       {
         ...dev,
@@ -259,7 +259,7 @@ describe("telemetry", () => {
   });
 
   for (const address of [":8125", "192.0.2.1", "192.0.2.1:0", "192.0.2.1:70000"]) {
-    it(`starts without the collector ${address}, and says so, as Consul does`, async () => {
+    it(`loadConfig ignores the invalid statsd_address ${address} with a warning`, async () => {
       const { telemetry, warnings } = await loadConfig(hcl(`telemetry { statsd_address = "${address}" }`), configHost());
       assert.equal(telemetry.statsdAddress, undefined);
       assert.match(warnings.join(), /telemetry\.statsd_address: no metrics are sent; .* is not a host and a port/);
@@ -267,9 +267,9 @@ describe("telemetry", () => {
   }
 });
 
-describe("features that are left out", () => {
+describe("unsupported features", () => {
   for (const { title, input, outcome } of readCases("left-out.txt")) {
-    it(`${title}: ${input}`, async () => {
+    it(`loadConfig with an unsupported feature, ${title}: ${input}`, async () => {
       const server = { ...emptySources, fragments: ['data_dir = "x" server = true bind_addr = "127.0.0.1"', input] };
       const said = await loadConfig(server, configHost()).then(
         ({ warnings }) => ["starts", ...warnings].join("\n"),
@@ -279,7 +279,7 @@ describe("features that are left out", () => {
     });
   }
 
-  it("each have a sentence that says what is missing", () => {
+  it("every unsupported config key has exactly one explanation", () => {
     const explained = gaps.flatMap(({ keys }) => keys);
     assert.equal(new Set(explained).size, explained.length);
     const rows = configKeys.filter(({ status }) => status === "unsupported").map(({ key }) => key);
@@ -296,25 +296,25 @@ describe("features that are left out", () => {
     'primary_datacenter = "DC1" ae_interval = "5s" snapshot_agent { a = 1 }',
   ];
   for (const fragment of harmless) {
-    it(`are not mentioned when nothing asks for them: ${fragment}`, async () => {
+    it(`loadConfig does not warn about ${fragment}`, async () => {
       assert.deepEqual((await loadConfig(hcl(fragment), configHost())).warnings, []);
     });
   }
 });
 
-describe("values", () => {
-  it("that are fixed cannot be changed", () => {
+describe("config values", () => {
+  it("configKeys marks at least 15 keys as fixed", () => {
     assert.ok(configKeys.filter((row) => row.status === "fixed").length >= 15);
   });
 
-  it("of ports: below 1 is off, and 0 is any free port only where that is asked for", async () => {
+  it("loadConfig disables a port below 1, except that 0 means any free port with freePorts", async () => {
     const off = await loadConfig(hcl("ports { dns = 0 http = -5 }"), configHost());
     assert.deepEqual([off.ports.dns, off.ports.http, off.dnsAddrs, off.httpAddrs], [-1, -1, [], []]);
     const free = await loadConfig({ ...hcl("ports { dns = 0 http = 0 }"), freePorts: true }, configHost());
     assert.deepEqual([free.ports.dns, free.httpAddrs], [0, [{ host: "127.0.0.1", port: 0 }]]);
   });
 
-  it("of client addresses: several, IPv6 in brackets, a socket for HTTP", async () => {
+  it("loadConfig accepts multiple client addresses, bracketed IPv6 and a Unix socket for HTTP", async () => {
     const config = await loadConfig(
       hcl('client_addr="127.0.0.1 [::1]" addresses { http = "unix:///run/c.sock 10.0.0.1" } unix_sockets { mode = "0700" }'),
       configHost(),
@@ -328,7 +328,7 @@ describe("values", () => {
     assert.deepEqual(config.unixSockets, { user: "", group: "", mode: "0700" });
   });
 
-  it("of the advertised address: detected when it is the only one", async () => {
+  it("loadConfig advertises the only private IPv4 address and rejects an ambiguous choice", async () => {
     const server = { ...emptySources, fragments: ['data_dir="x" server=true bind_addr="0.0.0.0"'] };
     const detect = async (...addresses: readonly string[]): Promise<string> =>
       loadConfig(server, configHost({}, addresses)).then(
@@ -344,14 +344,14 @@ describe("values", () => {
     assert.equal(await detect(), "127.0.0.1");
   });
 
-  it("of the advertised IPv6 address: the public one", async () => {
+  it("loadConfig advertises the public IPv6 address when bind_addr is ::", async () => {
     const server = { ...emptySources, fragments: ['data_dir="x" server=true bind_addr="::"'] };
     const config = await loadConfig(server, configHost({}, ["fe80::1", "fc00::1", "2600::1"]));
     assert.equal(config.advertiseAddr, "2600::1");
     assert.deepEqual(config.taggedAddresses, { lan: "2600::1", lan_ipv6: "2600::1", wan: "2600::1", wan_ipv6: "2600::1" });
   });
 
-  it("of the tagged addresses: the agent's own win over those of a file, the WAN follows the LAN", async () => {
+  it("loadConfig overrides tagged_addresses with advertised ones and defaults WAN addresses to LAN", async () => {
     const config = await loadConfig(
       hcl('tagged_addresses { lan = "1.2.3.4" foo = "x" } advertise_addr_ipv6 = "::5"'),
       configHost(),
@@ -367,7 +367,7 @@ describe("values", () => {
     });
   });
 
-  it("of joining and of the servers' care", async () => {
+  it("loadConfig reads bootstrap_expect, LAN and WAN join settings, and autopilot", async () => {
     const config = await loadConfig(
       {
         ...emptySources,
@@ -401,7 +401,7 @@ describe("values", () => {
     });
   });
 
-  it("of an expectation of one server: that is bootstrap", async () => {
+  it("loadConfig treats bootstrap_expect = 1 as bootstrap mode, with a warning", async () => {
     const config = await loadConfig(
       { ...emptySources, fragments: ['data_dir="x" server=true bootstrap_expect=1'] },
       configHost(),
@@ -413,7 +413,7 @@ describe("values", () => {
     ]);
   });
 
-  it("of a read replica: it is a server that does not bootstrap", async () => {
+  it("loadConfig requires a read_replica to be a server that does not bootstrap", async () => {
     const load = (text: string) => loadConfig({ ...hcl(text), devMode: false, inMemory: true }, configHost());
     for (const key of ["read_replica", "non_voting_server"]) {
       const { readReplica, warnings } = await load(`server=true ${key}=true`);
@@ -426,7 +426,7 @@ describe("values", () => {
     await assert.rejects(loadConfig({ ...hcl("read_replica=true"), devMode: true }, configHost()), /cannot bootstrap a cluster/);
   });
 
-  it("with a template that finds nothing: it is named in the error, or in a warning", async () => {
+  it("loadConfig quotes an address template that finds nothing in an error or a warning", async () => {
     const template = '"{{ GetInterfaceIP `none` }}"';
     const named = `${template} finds no address on this machine`;
     const load = (text: string) => loadConfig(hcl(text), configHost());
@@ -438,7 +438,7 @@ describe("values", () => {
       assert.ok((await load(`bind_addr="127.0.0.1" ${text}`)).warnings.includes(`${key}: ${named}`), key);
   });
 
-  it("that only deserve a warning", async () => {
+  it("loadConfig warns about deprecated and Enterprise keys, a non-DNS node name and risky settings", async () => {
     const config = await loadConfig(
       hcl('node_name="a b" partition="a" enable_script_checks=true acl_enforce_version_8=true client_addr=""'),
       configHost(),
@@ -453,8 +453,8 @@ describe("values", () => {
   });
 });
 
-describe("services of one file", () => {
-  it("are read for the command line", async () => {
+describe("loadServices", () => {
+  it("loadServices reads both the service and the services blocks of a file", async () => {
     const host = configHost({ "s.hcl": 'service { name="a" } services { name="b" }' });
     assert.deepEqual(
       (await loadServices("s.hcl", host)).map((service) => service.name),
@@ -462,7 +462,7 @@ describe("services of one file", () => {
     );
   });
 
-  it("come with a warning for each part of the file that has no effect", async () => {
+  it("loadServices warns about a partition and a check outside a service", async () => {
     const host = configHost({ "s.hcl": 'service { name="a" partition="east" } check { name="c" ttl="1s" }' });
     const warnings: string[] = [];
     await loadServices("s.hcl", host, warnings);
@@ -472,7 +472,7 @@ describe("services of one file", () => {
     ]);
   });
 
-  it("are refused with all that is wrong", async () => {
+  it("loadServices reports all errors of an invalid file, and rejects a missing file", async () => {
     const host = configHost({ "s.json": '{"service":{"name":"a","weights":{"passing":0},"check":{"id":"c","ttl":"x"}}}' });
     await assert.rejects(loadServices("s.json", host), {
       code: "config-invalid",

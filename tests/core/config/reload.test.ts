@@ -8,14 +8,14 @@ import { configHost } from "./host.ts";
 const read = (fragment: string): Promise<AgentConfig> =>
   loadConfig({ ...emptySources, devMode: true, fragments: [fragment] }, configHost());
 
-describe("a reload", () => {
-  it("of the same sources changes nothing", async () => {
+describe("planReload", () => {
+  it("planReload reports no change for an identical configuration", async () => {
     const fragment = 'service { name="a" check { ttl="1s" } } node_meta { a="b" }';
     const plan = planReload(await read(fragment), await read(fragment));
     assert.deepEqual([plan.applied, plan.ignored], [[], []]);
   });
 
-  it("applies definitions, DNS, metadata, recursors, the log level and one limit", async () => {
+  it("planReload applies services, checks, DNS settings, node_meta, log_level and a connection limit", async () => {
     const running = await read("");
     const next =
       await read(`service { name="a" } check { id="c" ttl="1s" } discard_check_output=true log_level="WARN" recursors=["1.1.1.1"]
@@ -39,7 +39,7 @@ describe("a reload", () => {
     assert.deepEqual(plan.config, next);
   });
 
-  it("leaves what needs a restart as it is, and names it", async () => {
+  it("planReload keeps and reports fields that need a restart", async () => {
     const running = await read('datacenter="dc1"');
     const next = await read(
       'datacenter="dc2" ports { http = 9500 } limits { kv_max_value_size = 1 http_max_conns_per_client = 5 } log_json = true',
@@ -57,7 +57,7 @@ describe("a reload", () => {
     assert.deepEqual(plan.config, { ...running, limits: { ...running.limits, httpMaxConnsPerClient: 5 } });
   });
 
-  it("names each such field by a key that a configuration can have", async () => {
+  it("keyOfField maps non-reloadable fields to known config keys", async () => {
     const running = await read("");
     const unlike = (value: unknown) => Object.fromEntries(Object.keys(value ?? {}).map((name) => [name, Symbol()]));
     const next = Object.fromEntries(Object.entries(running).map(([field, value]) => [field, unlike(value)]));
@@ -70,12 +70,12 @@ describe("a reload", () => {
     );
   });
 
-  it("takes the warnings of the new sources", async () => {
+  it("planReload uses the warnings of the new configuration", async () => {
     const plan = planReload(await read(""), await read('partition = "a"'));
     assert.deepEqual(plan.config.warnings, ['"partition" is a Consul Enterprise configuration and will have no effect']);
   });
 
-  it("applies only fields whose keys are marked so, and all of those that are built", () => {
+  it("reloadableFields matches the implemented config keys that are marked reloadable", () => {
     const marked = configKeys.filter((row) => row.reloadable && row.status === "built").map((row) => row.key);
     const sharesItsField =
       /^(check|service|dns_config\.soa\.(retry|expire|min_ttl)|changes\.max_bytes|kv_history\..*|acl(?!\.tokens\.default).*)$/;

@@ -10,32 +10,48 @@ import { jsonBodyMax } from "../../../core/types/work-limits.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { configHost } from "./host.ts";
 
-describe("HCL becomes plain values", () => {
+describe("parseHcl", () => {
   const cases: readonly (readonly [string, string, HclValue])[] = [
     [
-      "literals",
+      "parseHcl parses number, boolean and string literals",
       'a = 1 b = -2.5 c = true d = "x" e = 0x1F f = 017 g = 1e3',
       { a: 1, b: -2.5, c: true, d: "x", e: 31, f: 15, g: 1000 },
     ],
-    ["a block", "a { b = 1 }", { a: [{ b: 1 }] }],
-    ["a block that is assigned", "a = { b = 1 }", { a: [{ b: 1 }] }],
-    ["repeated blocks", "a { b = 1 } a { b = 2 }", { a: [{ b: 1 }, { b: 2 }] }],
-    ["labels", 'a "x" "y" { b = 1 }', { a: [{ x: [{ y: [{ b: 1 }] }] }] }],
-    ["repeated labels", 'a "x" { b = 1 } a "z" { b = 2 }', { a: [{ x: [{ b: 1 }] }, { z: [{ b: 2 }] }] }],
-    ["lists", 'a = [1, "x", [true], { b = 2 }]', { a: [1, "x", [true], { b: 2 }] }],
-    ["repeated lists", "a = [1] a = [2]", { a: [1, 2] }],
-    ["empty ones", "a {} b = [] c = {}", { a: [{}], b: [], c: [{}] }],
-    ["a heredoc", "a = <<X\none\n two\nX\n", { a: "one\n two\n" }],
-    ["an indented heredoc", "a = <<-X\n    one\n      two\n    X\n", { a: "one\n  two\n" }],
-    ["an indented heredoc with a line less indented", "a = <<-X\n  one\n      two\n    X\n", { a: "  one\n      two\n" }],
-    ["escapes", String.raw`a = "\t\n\"\\\x41\101\u00e9\U0001F600"`, { a: '\t\n"\\AA\u00e9\u{1F600}' }],
-    ["interpolations as they are", String.raw`a = "${"${"}x("\n")} \\"`, { a: String.raw`${"${"}x("\n")} \ `.trimEnd() }],
-    ["JSON", '{"a": {"b": [1, null]}}', { a: { b: [1, null] } }],
-    ["names of every object", '__proto__ = "x" constructor { a = 1 }', JSON.parse('{"__proto__":"x","constructor":[{"a":1}]}')],
+    ["parseHcl parses a block as a list of one object", "a { b = 1 }", { a: [{ b: 1 }] }],
+    ["parseHcl parses an assigned object like a block", "a = { b = 1 }", { a: [{ b: 1 }] }],
+    ["parseHcl collects repeated blocks into a list", "a { b = 1 } a { b = 2 }", { a: [{ b: 1 }, { b: 2 }] }],
+    ["parseHcl nests block labels", 'a "x" "y" { b = 1 }', { a: [{ x: [{ y: [{ b: 1 }] }] }] }],
+    [
+      "parseHcl collects repeated labeled blocks into a list",
+      'a "x" { b = 1 } a "z" { b = 2 }',
+      { a: [{ x: [{ b: 1 }] }, { z: [{ b: 2 }] }] },
+    ],
+    ["parseHcl parses a list of mixed values", 'a = [1, "x", [true], { b = 2 }]', { a: [1, "x", [true], { b: 2 }] }],
+    ["parseHcl concatenates repeated lists", "a = [1] a = [2]", { a: [1, 2] }],
+    ["parseHcl parses empty blocks and lists", "a {} b = [] c = {}", { a: [{}], b: [], c: [{}] }],
+    ["parseHcl parses a heredoc", "a = <<X\none\n two\nX\n", { a: "one\n two\n" }],
+    ["parseHcl strips the indentation of a <<- heredoc", "a = <<-X\n    one\n      two\n    X\n", { a: "one\n  two\n" }],
+    [
+      "parseHcl keeps a <<- heredoc's indentation when a line is indented less than the marker",
+      "a = <<-X\n  one\n      two\n    X\n",
+      { a: "  one\n      two\n" },
+    ],
+    ["parseHcl decodes string escapes", String.raw`a = "\t\n\"\\\x41\101\u00e9\U0001F600"`, { a: '\t\n"\\AA\u00e9\u{1F600}' }],
+    [
+      "parseHcl leaves interpolations unchanged",
+      String.raw`a = "${"${"}x("\n")} \\"`,
+      { a: String.raw`${"${"}x("\n")} \ `.trimEnd() },
+    ],
+    ["parseHcl accepts JSON", '{"a": {"b": [1, null]}}', { a: { b: [1, null] } }],
+    [
+      "parseHcl treats __proto__ and constructor as ordinary keys",
+      '__proto__ = "x" constructor { a = 1 }',
+      JSON.parse('{"__proto__":"x","constructor":[{"a":1}]}'),
+    ],
   ];
   for (const [title, text, value] of cases) it(title, () => assert.deepEqual(parseHcl(text), value));
 
-  it("any JSON object reads the same in HCL", () => {
+  it("parseHcl parses random JSON objects like JSON.parse", () => {
     fc.assert(
       fc.property(fc.dictionary(fc.string(), fc.jsonValue({ maxDepth: 4 })), (object) => {
         const text = JSON.stringify(object);
@@ -44,13 +60,13 @@ describe("HCL becomes plain values", () => {
     );
   });
 
-  it("nesting beyond the limit is refused, in both languages", () => {
+  it("parseHcl and parseJson reject excessive nesting", () => {
     assert.throws(() => parseHcl(`a = ${"[".repeat(100_000)}`), AgentError);
     assert.throws(() => parseHcl("a {".repeat(100_000)), AgentError);
     assert.throws(() => parseJson("[".repeat(100_000)), { message: "exceeded max depth" });
   });
 
-  it("any text is read or refused, never crashed on", () => {
+  it("parseHcl throws only bad-request for random text", () => {
     const bits = [
       "a",
       "=",
@@ -95,7 +111,7 @@ describe("HCL becomes plain values", () => {
     );
   });
 
-  it("any bytes as a file are a configuration or refused as one", async () => {
+  it("loadConfig throws only config-invalid for a file of random bytes", async () => {
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ maxLength: 60 }), fc.constantFrom("f.hcl", "f.json"), async (bytes, name) => {
         try {
@@ -109,11 +125,11 @@ describe("HCL becomes plain values", () => {
 });
 
 describe("JSON", () => {
-  it("reads what JSON.parse reads, to the same values", () => {
+  it("parseJson returns the same values as JSON.parse", () => {
     fc.assert(fc.property(fc.json(), (text) => assert.deepEqual(parseJson(text), JSON.parse(text))));
   });
 
-  it("refuses what JSON.parse refuses, and numbers beyond all floats", () => {
+  it("parseJson rejects what JSON.parse rejects, and numbers that overflow float64", () => {
     assert.throws(() => parseJson("1e400"), { message: "json: cannot unmarshal number 1e400 into Go value of type float64" });
     const damaged = fc.tuple(fc.json(), fc.nat(), fc.string({ maxLength: 2 })).map(([text, at, other]) => {
       const cut = at % (text.length + 1);
@@ -132,7 +148,7 @@ describe("JSON", () => {
     );
   });
 
-  it("of a request body is the first value; an early end is told as Go's decoder tells it", () => {
+  it('parseJson with extent "first" ignores trailing text and reports EOF as Go\'s decoder does', () => {
     const first = (text: string): unknown => parseJson(text, { extent: "first" });
     assert.deepEqual(first('{"a":1} zzz'), { a: 1 });
     for (const text of ["{", '{"a', "[1,", "tru", "-", '"\\u1']) assert.throws(() => first(text), { message: "unexpected EOF" });
@@ -153,7 +169,7 @@ describe("JSON", () => {
 describe("the JSON of a request", () => {
   const fields = (count: number): string => Array.from({ length: count }, (_, at) => `"${at}":0`).join(",");
 
-  it("has limits, which the JSON of a file does not have", () => {
+  it("readJson limits the values and fields of a request body, unlike parseJson", () => {
     const list = `[${"0,".repeat(jsonBodyMax.values)}0]`;
     const object = `[{${fields(jsonBodyMax.fields)}},{"a":0}]`;
     assert.throws(() => readJson(utf8(list)), { message: `more than ${jsonBodyMax.values} values` });
@@ -161,7 +177,7 @@ describe("the JSON of a request", () => {
     for (const text of [list, object]) assert.ok(Array.isArray(parseJson(text)));
   });
 
-  it("may come up to its limits", () => {
+  it("readJson accepts a request body exactly at its limits", () => {
     assert.equal((readJson(utf8(`[${"0,".repeat(jsonBodyMax.values - 2)}0]`)) as unknown[]).length, jsonBodyMax.values - 1);
     assert.equal(Object.keys(readJson(utf8(`{${fields(jsonBodyMax.fields)}}`)) as object).length, jsonBodyMax.fields);
   });
@@ -183,7 +199,7 @@ describe("durations", () => {
     ["87600h", 315360000000],
   ];
   for (const [text, millis] of good)
-    it(`${text} is read`, () => assert.deepEqual(parseDuration(text), { kind: "duration", millis }));
+    it(`parseDuration parses ${text}`, () => assert.deepEqual(parseDuration(text), { kind: "duration", millis }));
 
   const bad: readonly (readonly [string, string])[] = [
     ["", 'time: invalid duration ""'],
@@ -199,7 +215,7 @@ describe("durations", () => {
     ["10000000h", 'time: invalid duration "10000000h"'],
   ];
   for (const [text, problem] of bad)
-    it(`"${text}" is refused`, () => assert.deepEqual(parseDuration(text), { kind: "invalid", problem }));
+    it(`parseDuration rejects "${text}"`, () => assert.deepEqual(parseDuration(text), { kind: "invalid", problem }));
 
   const shown: readonly (readonly [number, string])[] = [
     [0, "0s"],
@@ -212,9 +228,10 @@ describe("durations", () => {
     [315360000000, "87600h0m0s"],
     [-61_500, "-1m1.5s"],
   ];
-  for (const [millis, text] of shown) it(`${millis} ms is shown as ${text}`, () => assert.equal(formatDuration(millis), text));
+  for (const [millis, text] of shown)
+    it(`formatDuration formats ${millis} ms as ${text}`, () => assert.equal(formatDuration(millis), text));
 
-  it("any whole number of milliseconds survives being shown and read", () => {
+  it("whole milliseconds round-trip through formatDuration and parseDuration", () => {
     fc.assert(
       fc.property(fc.integer(), (millis) =>
         assert.deepEqual(parseDuration(formatDuration(millis)), { kind: "duration", millis: millis || 0 }),
@@ -222,11 +239,11 @@ describe("durations", () => {
     );
   });
 
-  it("any text is read or refused, never crashed on", () => {
+  it("parseDuration never throws on random text", () => {
     fc.assert(fc.property(fc.string(), (text) => void parseDuration(text)));
   });
 });
 
-it("a quoted string is as Go's %q shows it", () => {
+it("goQuote escapes a string as Go's %q does", () => {
   assert.equal(goQuote('a"\\\n\x01\x7f é\u200b\u{1F600}\u{E0001}'), '"a\\"\\\\\\n\\x01\\x7f é\\u200b\u{1F600}\\U000e0001"');
 });

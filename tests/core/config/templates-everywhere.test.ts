@@ -31,13 +31,13 @@ function places(v4: string, v6: string): readonly object[] {
 describe("an address template", () => {
   const templates = places('{{ GetInterfaceIP "eth1" }}', '{{ GetInterfaceIP "eth2" }}');
   for (const [at, literal] of places("10.9.9.9", "fd00::9").entries())
-    it(`means its address in ${Object.keys(literal).join(", ")}`, async () => {
+    it(`loadConfig expands address templates in ${Object.keys(literal).join(", ")}`, async () => {
       const config = await load(templates[at] as object);
       assert.deepEqual(config, await load(literal));
       assert.match(JSON.stringify(config), /10\.9\.9\.9/);
     });
 
-  it("that is wrong, or finds none or several addresses, is refused with its place", async () => {
+  it("loadConfig rejects a service address template that is invalid or does not find exactly one address", async () => {
     const service = (address: string) => load({ service: { name: "s", address } });
     await assert.rejects(service("{{ GetNothing }}"), /service\[s\]\.address: error parsing/);
     await assert.rejects(service("{{ GetPublicIP }}"), /service\[s\]\.address: .* but finds 0/);

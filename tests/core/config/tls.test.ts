@@ -4,7 +4,7 @@ import { configHost } from "./host.ts";
 
 const load = (hcl: string) => loadConfig({ ...emptySources, fragments: ['data_dir = "/data"', hcl] }, configHost());
 
-describe("the keys of TLS", () => {
+describe("TLS config keys", () => {
   const files = 'ca_file = "a" cert_file = "b" key_file = "c" verify_incoming = true verify_outgoing = true';
   const same = [
     [files, `tls { defaults { ${files} } }`],
@@ -17,19 +17,19 @@ describe("the keys of TLS", () => {
     ['ca_path = "b"', 'ca_file = "a" tls { defaults { ca_path = "b" } }'],
   ] as const;
   for (const [older, later] of same)
-    it(`${later} means ${older}`, async () => {
+    it(`TLS config ${later} equals ${older}`, async () => {
       const { tls } = await load(later);
       assert.deepEqual(tls, (await load(older)).tls);
       assert.notDeepEqual(tls, (await load("")).tls);
     });
 
-  it("name a wrong value once", async () => {
+  it("loadConfig reports a bad TLS version or cipher once, and rejects a misplaced verify_server_hostname", async () => {
     await assert.rejects(load('tls_min_version = "zz"'), /1 error occurred:\s+\* tls_min_version: value zz not supported/);
     await assert.rejects(load('tls_cipher_suites = "zz"'), /1 error occurred:.*unsupported cipher "zz"/s);
     await assert.rejects(load("tls { https { verify_server_hostname = true } }"), /Move it to tls.internal_rpc/);
   });
 
-  it("raise a retired version to 1.2, with a warning", async () => {
+  it("loadConfig raises tls_min_version tls10 to TLS 1.2 with a warning", async () => {
     const { tls, warnings } = await load('tls_min_version = "tls10"');
     assert.equal(tls.https.versionMin, "TLSv1.2");
     assert.deepEqual(warnings, ["tls_min_version: this agent speaks nothing older than TLS 1.2 (RFC 8996)"]);

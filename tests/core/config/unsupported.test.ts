@@ -11,7 +11,7 @@ const patterns = [...section.matchAll(/^\| `(.*?)` \|/gm)]
   .map((glob) => new RegExp(`^${glob.replaceAll(".", "\\.").replaceAll("*", ".*")}$`));
 
 describe("the list of keys without effect in docs/reference/differences.md", () => {
-  it("has exactly the keys that are idle or left out", () => {
+  it("docs/reference/differences.md lists exactly the config keys that are ignored or unsupported", () => {
     const wrong = configKeys.filter(
       ({ key, status }) => patterns.some((pattern) => pattern.test(key)) !== (status === "idle" || status === "unsupported"),
     );

@@ -9,7 +9,7 @@ const web = { Kind: "service-defaults", Name: "web" };
 const withConfig = (value: Json) => parseEntry({ Kind: "proxy-defaults", Config: { value } });
 
 describe("a config entry", () => {
-  it("comes off the wire exactly as it is stored, so that replication finds no difference", () => {
+  it("config entries round-trip unchanged through their RPC encoding", () => {
     for (const written of [...sampleEntries, { ...web, Meta: JSON.parse('{"__proto__":"\\ud800"}') }]) {
       const record = { entry: parseEntry(written), createIndex: 1, modifyIndex: 2 };
       assert.deepEqual(decodeEntryRecord(decode(encode(encodeEntryRecord(record))), record.entry.Kind), record);
@@ -17,7 +17,7 @@ describe("a config entry", () => {
     }
   });
 
-  it("keeps any timeout through a snapshot and over the wire", () => {
+  it("a service-resolver's ConnectTimeout of any size passes snapshot validation and round-trips over RPC", () => {
     for (let ConnectTimeout = 1; ConnectTimeout < 9e18; ConnectTimeout = Math.ceil(ConnectTimeout * 1.02)) {
       const record = { entry: parseEntry({ ...web, Kind: "service-resolver", ConnectTimeout }), createIndex: 1, modifyIndex: 2 };
       assert.ok(isStoredEntry(record.entry), `${ConnectTimeout} ns`);
@@ -25,7 +25,7 @@ describe("a config entry", () => {
     }
   });
 
-  it("is refused if a server would multiply its size", () => {
+  it("parseEntry rejects a config entry with an overlong name or protocol, or more than 64 listeners", () => {
     const long = "a".repeat(513);
     assert.throws(() => parseEntry({ Kind: "service-router", Name: long }), /Name may have at most 512/);
     assert.throws(() => parseEntry({ ...web, Protocol: long }), /Protocol is too long/);
@@ -34,17 +34,17 @@ describe("a config entry", () => {
     assert.throws(() => parseEntry({ ...web, Kind: "ingress-gateway", Listeners }), /at most 64 listeners/);
   });
 
-  it("may be written back as it was read, but not with a mistyped key", () => {
+  it("parseEntry accepts a config entry's response-only fields but rejects unknown keys and namespaces", () => {
     assert.deepEqual(parseEntry({ ...web, TransparentProxy: {}, Namespace: "default", Hash: 1e19, ModifyIndex: 7 }), web);
     assert.throws(() => parseEntry({ ...web, Namespace: "team" }), /invalid config key "Namespace"/);
     assert.throws(() => parseEntry({ ...web, Protocl: "" }), /invalid config key "Protocl"/);
   });
 
-  it("makes an object of an HCL block in Config, and keeps other lists", () => {
+  it("parseEntry converts an HCL block in proxy-defaults Config to an object and keeps other lists", () => {
     assert.deepEqual(withConfig([{ a: ["x"] }]), { Kind: "proxy-defaults", Name: "global", Config: { value: { a: ["x"] } } });
   });
 
-  it("is refused beyond its bounds", () => {
+  it("parseEntry rejects a config entry with excessive nesting or size, NaN or a negative weight", () => {
     assert.throws(() => withConfig(JSON.parse(`${"[".repeat(20)}${"]".repeat(20)}`)), /nested deeper than 16/);
     assert.throws(() => withConfig("x".repeat(300_000)), /at most 262144 characters/);
     assert.throws(() => withConfig(Number.NaN), /out of range/);
@@ -52,7 +52,7 @@ describe("a config entry", () => {
     assert.throws(() => parseEntry({ ...web, Kind: "service-splitter", Splits }), /must not be negative/);
   });
 
-  it("in a snapshot must have the stored form at every depth", () => {
+  it("isStoredEntry rejects a snapshot's config entry with an invalid value at any depth", () => {
     const broken = [
       undefined,
       { ...web, Kind: "constructor" },

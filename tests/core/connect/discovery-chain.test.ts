@@ -123,7 +123,7 @@ const times = (count: number, line: (at: number) => string) => Array.from({ leng
 const allHttp = 'write proxy-defaults global config { protocol = "http" }';
 
 describe("discovery chains", () => {
-  it("are refused if splitters nest too deeply, or multiply", () => {
+  it("a service-splitter is rejected when its discovery chain becomes too deep or too large", () => {
     const deep = times(17, (at) => `write service-splitter s${at + 1} splits { weight = 100 service = "s${at}" }`);
     assert.match(write(new Rig(), allHttp, ...deep), /"s17" has more than 16 routers and splitters/);
     const halves = (at: number) => `splits { weight = 50 service = "a${at}" } splits { weight = 50 service = "b${at}" }`;
@@ -131,7 +131,7 @@ describe("discovery chains", () => {
     assert.match(write(new Rig(), allHttp, ...doubling), /is too large/);
   });
 
-  it("are checked only if a write affects them, and only so many", () => {
+  it("a config entry write is rejected only if it affects too many discovery chains to validate", () => {
     const rig = new Rig();
     const failover = `failover "*" { datacenters = [${times(500, (at) => `"dc${at}"`)}] }`;
     assert.equal(write(rig, ...times(30, (at) => `write service-resolver s${at} ${failover}`)), "");
@@ -139,7 +139,7 @@ describe("discovery chains", () => {
     assert.match(write(rig, allHttp), /too many discovery chains/);
   });
 
-  it("do not wake for the entries of other services", () => {
+  it("a discovery chain watch is not woken by another service's config entry", () => {
     const rig = new Rig();
     const follower = rig.catalog.watches.follow(rig.catalog.evaluate<QueryKind>(queryOf("chain web")).wakes);
     write(rig, 'write service-defaults db protocol = "http"');
@@ -147,7 +147,7 @@ describe("discovery chains", () => {
   });
 });
 
-describe("a reader with few permissions", () => {
+describe("gateway queries under ACLs", () => {
   function linked(): Rig {
     const rig = new Rig();
     rig.grant("t", "node_prefix::read service:OUT:read service:db:read");
@@ -156,7 +156,7 @@ describe("a reader with few permissions", () => {
     return rig;
   }
 
-  it("sees only links between services that it may read, also in a long list", async () => {
+  it("a gateway's service list shows only services that the token may read, also when it is large", async () => {
     const rig = linked();
     const links = async (line: string) => (await rig.read("t", queryOf(line))).rendered;
     const short = await links("links out");
@@ -170,7 +170,7 @@ describe("a reader with few permissions", () => {
 
   for (const removal of ["delete terminating-gateway out", "deregister db"])
     for (const line of ["links out", "connect db"])
-      it(`of "${line}" learns of "${removal}", at any server`, async () => {
+      it(`the ACL-filtered gateway query "${line}" reflects "${removal}" on every server`, async () => {
         const rig = linked();
         const { index } = (await rig.read("t", queryOf(line))).meta;
         const waiting = rig.read("t", queryOf(line), index);

@@ -15,7 +15,7 @@ describe("the kind of a check", () => {
     interval: 1000,
   };
 
-  it("that runs is the first of TTL, HTTP, TCP, gRPC, Docker, script and alias", () => {
+  it("checkKind picks the first of TTL, HTTP, TCP, gRPC, Docker, script and alias", () => {
     const { ttl: _ttl, ...repeated } = all;
     const { http: _http, ...noHttp } = repeated;
     assert.equal(checkKind(checkDefinition(all)), "ttl");
@@ -28,7 +28,7 @@ describe("the kind of a check", () => {
     assert.equal(checkKind(checkDefinition({ http: "http://x" })), "");
   });
 
-  it("that is shown is the first of gRPC, HTTP, TTL, TCP, alias, Docker and script", () => {
+  it("catalogCheckType picks the first of gRPC, HTTP, TTL, TCP, alias, Docker and script", () => {
     const definition = {
       GRPC: "x:2",
       HTTP: "http://x",

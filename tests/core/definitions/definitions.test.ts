@@ -23,9 +23,9 @@ function answer(kind: string, body: string): string {
   }
 }
 
-describe("a registration is accepted, or refused in Consul's words", () => {
+describe("validation of service and check registrations", () => {
   for (const { kind, title, input, outcome } of readCases("registrations.txt")) {
-    it(`${kind}: ${title}`, () => assert.equal(answer(kind, input).trim(), outcome));
+    it(`${kind} registration is validated as in Consul: ${title}`, () => assert.equal(answer(kind, input).trim(), outcome));
   }
 });
 
@@ -39,7 +39,7 @@ const service = (body: object): ServiceDefinition => parseServiceRegistration(wr
 const plainCheck: CheckDefinition = checkDefinition({});
 
 describe("a registration's fields", () => {
-  it("are read under CamelCase names, durations as text or nanoseconds", () => {
+  it("parseServiceRegistration reads CamelCase fields, with durations as strings or nanoseconds", () => {
     assert.deepEqual(
       service({
         ID: "web1",
@@ -92,7 +92,7 @@ describe("a registration's fields", () => {
     );
   });
 
-  it("are read under snake_case twins, and in any letter case", () => {
+  it("parseServiceRegistration accepts snake_case and lower-case field names", () => {
     const read = service({
       name: "a",
       enable_tag_override: true,
@@ -108,7 +108,7 @@ describe("a registration's fields", () => {
     ]);
   });
 
-  it("named like properties of every object are data", () => {
+  it("parseServiceRegistration treats __proto__ and constructor as ordinary keys", () => {
     const service = parseServiceRegistration(parseLiteralJson('{"Name":"a","Meta":{"__proto__":"x","constructor":"y"}}'));
     assert.deepEqual(Object.entries(service.meta ?? {}), [
       ["__proto__", "x"],
@@ -121,7 +121,7 @@ describe("a registration's fields", () => {
 });
 
 describe("a definition in a file", () => {
-  it("means what the same registration means", async () => {
+  it("a service in a configuration file parses to the same definition as its HTTP registration", async () => {
     const fragment = `service { name="web" id="web1" tags=["a"] address="10.0.0.1" port=80 meta { v="1" } token="t"
       tagged_addresses { lan { address="10.0.0.2" port=2 } } weights { passing=3 warning=2 } enable_tag_override=true kind="connect-proxy"
       proxy { destination_service_name="db" config { x = 1 } upstreams { destination_name="u" local_bind_port=1 mesh_gateway { mode="local" } }
@@ -156,7 +156,7 @@ describe("a definition in a file", () => {
     assert.deepEqual(services, [same]);
   });
 
-  it("holds free forms in which blocks and lists of one are plain values, as in Consul", async () => {
+  it("proxy.config in HCL unwraps single blocks and one-element lists, as in Consul", async () => {
     const fragment =
       'service { name="a" proxy { config { a { l = ["x"] m = [{n=1}] o = [[1]] q {x=1} q {x=2} } l3=[["x"]] s { t "u" { v = 1 } } } } }';
     const { services } = await loadConfig({ ...emptySources, devMode: true, fragments: [fragment] }, configHost());
@@ -165,7 +165,7 @@ describe("a definition in a file", () => {
     });
   });
 
-  it("may be a check of the node, and has weights of one", async () => {
+  it("a configuration file can define a node check, and its services default to weights of 1", async () => {
     const fragment = 'check { id="mem" args=["a","b"] interval="1s" } service { name="a" }';
     const { services, checks } = await loadConfig({ ...emptySources, devMode: true, fragments: [fragment] }, configHost());
     assert.deepEqual(checks, [{ ...plainCheck, id: "mem", args: ["a", "b"], interval: 1000 }]);
@@ -174,7 +174,7 @@ describe("a definition in a file", () => {
 });
 
 describe("metadata", () => {
-  it("is bounded in pairs, keys and values", () => {
+  it("service metadata is limited to 64 pairs, 128-character keys and 512-character values", () => {
     const problem = (meta: Record<string, string>): string | undefined =>
       validateServiceDefinition({ ...service({ Name: "a" }), meta });
     const pairs = (count: number): Record<string, string> =>
@@ -187,7 +187,7 @@ describe("metadata", () => {
   });
 });
 
-it("any JSON given as a registration is answered or refused, never crashed on", () => {
+it("service and check registration parsing throws only bad-request for arbitrary JSON", () => {
   fc.assert(
     fc.property(fc.jsonValue(), fc.boolean(), (body, service) => {
       try {
@@ -200,7 +200,7 @@ it("any JSON given as a registration is answered or refused, never crashed on", 
   );
 });
 
-it("any value in any known field is answered or refused, never crashed on", () => {
+it("parseServiceRegistration throws only bad-request for arbitrary values in known fields", () => {
   const names = [
     "Name",
     "Check",

@@ -11,7 +11,7 @@ describe("the default check of a sidecar", () => {
     ["loopback, if no address is given", "", {}, "127.0.0.1:21000"],
   ] as const;
   for (const [title, address, given, expected] of rows)
-    it(`connects to ${title}`, () => {
+    it(`a sidecar's default check connects to ${title}`, () => {
       const service = serviceDefinition({ name: "web", address, sidecar: serviceDefinition(given) });
       assert.equal(sidecarOf(service, () => 21_000)?.checks[0]?.tcp, expected);
     });

@@ -81,8 +81,8 @@ const zone =
     return found === undefined ? "NXDOMAIN" : found.filter((address) => address.includes(":") === (type === "AAAA"));
   };
 
-describe("a host name", () => {
-  it("is first looked for in the machine's file, and the machine's own name needs nobody", async () => {
+describe("the host name resolver", () => {
+  it("the host name resolver needs no DNS query for /etc/hosts entries, localhost and IP addresses", async () => {
     const { resolve, asked } = machine({ hosts: "10.0.0.5 Web web.internal # a comment\n10.0.0.6 web\nnonsense web\n" });
     assert.deepEqual(await resolve("WEB."), ["10.0.0.5 10.0.0.6", 0]);
     assert.deepEqual(await resolve("localhost"), ["127.0.0.1 ::1", 0]);
@@ -90,20 +90,20 @@ describe("a host name", () => {
     assert.deepEqual(asked, []);
   });
 
-  it("that cannot be one is asked of nobody", async () => {
+  it("the host name resolver rejects an invalid name without a DNS query", async () => {
     const { resolve, asked } = machine({ servers: { "9.9.9.9": zone({}) } });
     for (const name of ["", "a:b:c", "-a", "a..b", "1.2.3", "a b"])
       assert.deepEqual(await resolve(name), [`lookup ${name}: no such host`, 0]);
     assert.deepEqual(asked, []);
   });
 
-  it("that is an address with leading zeros is that address, unless it could be read as octal", async () => {
+  it("the host name resolver accepts an IPv4 address with leading zeros unless it could be octal", async () => {
     const { resolve } = machine({});
     assert.deepEqual(await resolve("127.000.000.001"), ["127.0.0.1", 0]);
     for (const name of ["010.0.0.1", "10.0.0.08"]) assert.match(String((await resolve(name))[0]), /decimal or octal/);
   });
 
-  it("of a port is in the machine's list, or one that everybody knows", async () => {
+  it("Names.port looks up a port name in /etc/services, then among the well-known ports", async () => {
     const { names, files } = machine({});
     files.set("/etc/services", "postgresql 5432/tcp postgres # a comment\nsyslog\t514/udp\nbroken\nhttp 8080/udp\n");
     const asked = [
@@ -115,7 +115,7 @@ describe("a host name", () => {
     assert.deepEqual(await Promise.all(asked), [5432, 514, 80, undefined]);
   });
 
-  it("is asked of a server for both families, once for all who want it", async () => {
+  it("the host name resolver shares one A and one AAAA query between concurrent lookups", async () => {
     const { names, asked, ready, world } = machine({ servers: { "9.9.9.9": zone({ "web.example": ["10.0.0.5"] }) } });
     await ready;
     const found = await world.settle(Promise.all([names.resolve("web.example"), names.resolve("Web.example")]));
@@ -123,7 +123,7 @@ describe("a host name", () => {
     assert.deepEqual(asked, ["9.9.9.9 udp web.example A", "9.9.9.9 udp web.example AAAA"]);
   });
 
-  it("is tried with the domains of the machine, in the order that its dots suggest", async () => {
+  it("the host name resolver tries the search domains in order for a name with fewer than ndots dots", async () => {
     const resolv = "search a.example b.example\nnameserver 9.9.9.9\noptions ndots:2";
     const { resolve, asked } = machine({ resolv, servers: { "9.9.9.9": zone({ "web.x.b.example": ["10.0.0.5"] }) } });
     assert.equal((await resolve("web.x"))[0], "10.0.0.5");
@@ -131,7 +131,7 @@ describe("a host name", () => {
     assert.deepEqual(tried, ["web.x.a.example", "web.x.b.example"]);
   });
 
-  it("without an answer costs no other name anything", async () => {
+  it("the host name resolver is not delayed by many unanswered lookups of other names", async () => {
     const { names, resolve, ready } = machine({
       servers: { "9.9.9.9": (name, type) => (name !== "web.example" ? "silence" : type === "A" ? ["10.0.0.5"] : []) },
     });
@@ -139,10 +139,10 @@ describe("a host name", () => {
     const lost = Array.from({ length: 3 * lookupsMax }, (_, at) => names.resolve(`gone${at}.example`).then(String, messageOf));
     const [found, time] = await resolve("web.example");
     assert.deepEqual([found, time < 100], ["10.0.0.5", true]);
-    assert.match((await lost[0]) ?? "", /^lookup gone0\.example: given up, because \d+ other names wait for an answer$/);
+    assert.match((await lost[0]) ?? "", /^lookup gone0\.example: aborted, because \d+ other DNS lookups are pending$/);
   });
 
-  it("is asked of the next server when one is silent, which is then asked last", async () => {
+  it("the host name resolver fails over from a silent name server and tries it last afterwards", async () => {
     const { resolve } = machine({
       resolv: "nameserver 9.9.9.8\nnameserver 9.9.9.9\noptions timeout:3",
       servers: { "9.9.9.9": zone({ "a.example": ["10.0.0.5"], "b.example": ["10.0.0.6"] }) },
@@ -152,19 +152,19 @@ describe("a host name", () => {
     assert.deepEqual([first, slow >= 3_000, second, quick < 100], ["10.0.0.5", true, "10.0.0.6", true]);
   });
 
-  it("does not wait long for a family that the server keeps silent about", async () => {
+  it("the host name resolver returns A records promptly when the AAAA query gets no answer", async () => {
     const { resolve } = machine({ servers: { "9.9.9.9": (_name, type) => (type === "A" ? ["10.0.0.5"] : "silence") } });
     const [found, time] = await resolve("web.example");
     assert.deepEqual([found, time < 500], ["10.0.0.5", true]);
   });
 
-  it("is asked again over TCP if the answer was cut short", async () => {
+  it("the host name resolver retries over TCP after a truncated answer", async () => {
     const { resolve, asked } = machine({ servers: { "9.9.9.9": (_name, type) => (type === "A" ? "cut short" : []) } });
     assert.equal((await resolve("web.example"))[0], "10.0.0.99");
     assert.ok(asked.includes("9.9.9.9 tcp web.example A"));
   });
 
-  it("brings the family first that this machine can reach", async () => {
+  it("the host name resolver orders IPv4 and IPv6 results by the machine's own addresses", async () => {
     const servers = { "9.9.9.9": zone({ "web.example": ["10.0.0.5", "2001:db8::5", "fd00::5"] }) };
     const order = async (...addresses: string[]): Promise<string> =>
       (await machine({ servers, addresses }).resolve("web.example"))[0];
@@ -173,7 +173,7 @@ describe("a host name", () => {
     assert.equal(await order("10.0.0.1", "fd00::1"), "10.0.0.5 fd00::5 2001:db8::5");
   });
 
-  it("fails with the server and its reason, in Go's words", async () => {
+  it("the host name resolver reports SERVFAIL, timeouts and NXDOMAIN with Go's messages", async () => {
     const servers = {
       "9.9.9.9": (name: string): Answer => (name === "a.example" ? "SERVFAIL" : name === "b.example" ? "silence" : "NXDOMAIN"),
     };
@@ -185,7 +185,7 @@ describe("a host name", () => {
     assert.equal((await resolve(""))[0], "lookup : no such host");
   });
 
-  it("follows a file that changes", async () => {
+  it("the host name resolver picks up a change of /etc/hosts", async () => {
     const { resolve, files, world } = machine({ hosts: "10.0.0.5 web" });
     assert.equal((await resolve("web"))[0], "10.0.0.5");
     files.set("/etc/hosts", "10.0.0.6 web");

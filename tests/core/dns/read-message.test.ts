@@ -14,7 +14,7 @@ const whole = dnsPacket.encode({
 });
 
 describe("reading a DNS message", () => {
-  it("gives the known records of each section, and none that is cut off", () => {
+  it("DNS readMessage returns the supported records of each section and omits truncated ones", () => {
     const { answers, extras } = decodeDnsMessage(whole);
     assert.deepEqual(answers, [{ kind: "srv", name: "t.test", ttlSeconds: 70_000, target: "h.test", port: 81 }]);
     assert.deepEqual(extras, [{ kind: "address", name: "h.test", ttlSeconds: 0, address: "fd00::1" }]);
@@ -22,11 +22,11 @@ describe("reading a DNS message", () => {
       assert.deepEqual(decodeDnsMessage(whole.subarray(0, length)).extras, []);
   });
 
-  it("ends at a name that points at itself", () => {
+  it("DNS readMessage stops at a compression pointer that points to itself", () => {
     assert.deepEqual(decodeDnsMessage(Uint8Array.of(...whole.subarray(0, 12), 0xc0, 12, 0, 1, 0, 1)).questions, []);
   });
 
-  it("never throws, whichever bytes are damaged", () => {
+  it("DNS readMessage never throws on corrupted bytes", () => {
     fc.assert(
       fc.property(fc.array(fc.tuple(fc.nat(whole.length - 1), fc.nat(255))), (damages) => {
         const bytes = new Uint8Array(whole);

@@ -109,9 +109,9 @@ const refusals: readonly (readonly [method: string, args: Encodable, text: strin
   ["PreparedQuery.Explain", { ...dc, QueryIDOrName: "q" }, "Query not found"],
 ];
 
-describe("what a server refuses, in Consul's words", () => {
+describe("RPC endpoint errors", () => {
   for (const [method, args, text] of refusals) {
-    it(`${method}: ${text}`, async () => {
+    it(`${method} fails with: ${text}`, async () => {
       await assert.rejects(ask(await servedCatalog(), method, args), { message: text });
     });
   }
@@ -119,8 +119,8 @@ describe("what a server refuses, in Consul's words", () => {
 
 const meta = { ConsistencyLevel: "", Index: 1, KnownLeader: true, LastContact: 0 };
 
-describe("what a server answers", () => {
-  it("nothing found is nil, with the index that Consul gives", async () => {
+describe("RPC endpoint responses", () => {
+  it("RPC reads that find nothing return nil or an empty list with the same index as Consul", async () => {
     const served = await servedCatalog();
     assert.deepEqual(await ask(served, "KVS.Get", { ...dc, Key: "a" }), { ...meta, Entries: null });
     assert.deepEqual(await ask(served, "KVS.ListKeys", { ...dc, Prefix: "a" }), { ...meta, Keys: null });
@@ -142,7 +142,7 @@ describe("what a server answers", () => {
     assert.deepEqual(await ask(served, "PreparedQuery.List", dc), { ...meta, Queries: null });
   });
 
-  it("a registration fills in what Consul fills in: the check's type and ID, the weights", async () => {
+  it("Catalog.Register fills in check types, check and service IDs and weights as Consul does", async () => {
     const served = await servedCatalog();
     const checks = [
       { CheckID: "h", Definition: { HTTP: "x", Interval: 1e9 } },
@@ -163,7 +163,7 @@ describe("what a server answers", () => {
     assert.deepEqual([service?.id, service?.weights], ["s", { passing: 1, warning: 1 }]);
   });
 
-  it("an old client's one tag counts before its list, and only where it says so", async () => {
+  it("Catalog.ServiceNodes prefers the legacy ServiceTag to ServiceTags, and filters only with TagFilter", async () => {
     const served = await servedCatalog();
     await ask(served, "Catalog.Register", { ...dc, Node: "n", Address: "1.1.1.1", Service: { Service: "s", Tags: ["a", "b"] } });
     const count = async (args: { readonly [field: string]: Encodable }): Promise<number> => {
@@ -177,7 +177,7 @@ describe("what a server answers", () => {
     assert.equal(await count({ TagFilter: true, ServiceTags: ["c"], ServiceTag: "a" }), 1);
   });
 
-  it("the UI's pages wait for whatever they show", async () => {
+  it("Internal.NodeDump blocks until a registration or cancellation, and ServiceDump lists the service", async () => {
     const served = await servedCatalog();
     const { Index } = await ask(served, "Internal.NodeDump", dc);
     const waiting = ask(served, "Internal.NodeDump", { ...dc, MinQueryIndex: Index as number });
@@ -204,7 +204,7 @@ describe("what a server answers", () => {
     await outcome;
   });
 
-  it("the Raft peers come with the names gossip has for them", async () => {
+  it("Operator.RaftGetConfiguration returns servers with their node names from gossip", async () => {
     assert.deepEqual(await ask(await servedCatalog(), "Operator.RaftGetConfiguration", dc), {
       Index: 0,
       Servers: [
@@ -222,7 +222,7 @@ describe("what a server answers", () => {
 });
 
 describe("coordinates of agents", () => {
-  it("enter the log together after 5 s, the latest of each node; what is too much is dropped and said", async () => {
+  it("Coordinate.Update batches each node's latest coordinate for 5 s, and drops and logs the excess", async () => {
     const served = await servedCatalog();
     const update = (node: string, height: number) =>
       ask(served, "Coordinate.Update", { ...dc, Node: node, Coord: { ...coord, Height: height } });
@@ -300,7 +300,7 @@ describe("hostile requests", () => {
     map: fc.dictionary(fc.constantFrom(...names), tie("value"), { maxKeys: 6 }).map((fields) => new Map(Object.entries(fields))),
   }));
 
-  it("any arguments are answered, or refused in words", async () => {
+  it("RPC handlers throw only AgentError or Malformed for arbitrary arguments", async () => {
     const served = await servedCatalog();
     const methods = [...served.handlers.keys()];
     await fc.assert(

@@ -18,7 +18,7 @@ async function answer(method: string, fields: Encodable): Promise<Encodable> {
   return handlers.get(method)?.(new Fields(decode(encode(fields))), call) ?? "no handler";
 }
 
-describe("a call on the server port", () => {
+describe("RPC forwarding between datacenters", () => {
   const cases: readonly (readonly [string, Encodable, string])[] = [
     ["KVS.Get", { Datacenter: "dc1", Key: "k" }, "here"],
     ["KVS.Get", { Datacenter: "dc2", Key: "k" }, "dc2 KVS.Get k"],
@@ -34,11 +34,11 @@ describe("a call on the server port", () => {
     ["KVS.Unknown", { Datacenter: "dc2" }, "no handler"],
   ];
   for (const [method, fields, expected] of cases)
-    it(`${method} ${JSON.stringify(fields)}: ${expected}`, async () => {
+    it(`RPC forwarding in dc1 routes ${method} ${JSON.stringify(fields)} to: ${expected}`, async () => {
       assert.equal(await answer(method, fields), expected);
     });
 
-  it("with something else than a name as its datacenter is refused as any malformed call", async () => {
+  it("RPC forwarding rejects a Datacenter that is not a string as malformed", async () => {
     await assert.rejects(answer("KVS.Get", { Datacenter: [1] }), { name: "Malformed" });
   });
 });

@@ -89,13 +89,13 @@ const calls: readonly (readonly [method: string, args: { readonly [field: string
   ["Session.List", {}],
 ];
 
-describe("a long list that a server is asked for", () => {
+describe("incremental encoding of long RPC responses", () => {
   const { catalog, apply } = catalogStore(new VirtualClock());
   fillCatalog(apply);
   addServices(apply);
 
   for (const [method, args] of calls) {
-    it(`${method} ${JSON.stringify(args)} has the same bytes piece by piece`, async () => {
+    it(`${method} ${JSON.stringify(args)} encodes the same response incrementally as at once`, async () => {
       const { query, render, renderLong } = await sharedReadOf(method, args);
       const { answer } = catalog.evaluate<QueryKind>(query);
       const whole = render(answer as never, meta);
@@ -111,7 +111,7 @@ describe("a long list that a server is asked for", () => {
     });
   }
 
-  it("every list that a client asks for can be written so", () => {
+  it("the RPC methods for KV, catalog, health and session lists support incremental encoding", () => {
     const lists = [
       "kvList",
       "kvKeys",
@@ -170,8 +170,8 @@ function addServices(apply: (command: Command) => unknown): void {
   }
 }
 
-describe("a long list that a client agent takes from a server", () => {
-  it("is the server's, whether it is rendered as it comes or needed whole", async () => {
+describe("incremental decoding of long RPC responses", () => {
+  it("a client agent reads the same long lists as the server has, both incrementally and whole", async () => {
     const served = await servedCatalog();
     fillCatalog(served.apply);
     addServices(served.apply);
@@ -194,7 +194,7 @@ describe("a long list that a client agent takes from a server", () => {
   const entry = { Key: "k", Value: new Uint8Array(100), Flags: 0, LockIndex: 0, Session: "", CreateIndex: 1, ModifyIndex: 1 };
   const reply = encode({ Entries: Array.from({ length: 3000 }, () => entry), Index: 9, KnownLeader: true, LastContact: 0 });
 
-  it("gives others their turn, also when all of it has arrived", async () => {
+  it("ResponseDecoder yields to other work during a long list, even if all of it has arrived", async () => {
     let turns = 0;
     let looks = 0;
     const soon = (turn: () => void): void => {
@@ -207,7 +207,7 @@ describe("a long list that a client agent takes from a server", () => {
     assert.ok(turns > 5, `${turns} turns`);
   });
 
-  it("is refused when too much is arriving already, and holds nothing afterwards", async () => {
+  it("ResponseDecoder rejects with rate-limited beyond its memory budget, and frees the budget afterwards", async () => {
     const clock = new VirtualClock();
     const answers = new ResponseDecoder(clock, 1.5 * reply.length);
     const slow = answers.rendered(method, collecting(query));

@@ -5,7 +5,7 @@ import { assert, describe, it } from "../../support/harness.ts";
 const entriesOf = (list: Encodable) => decodeServiceEntries(decode(encode(list)));
 
 describe("a received list of services", () => {
-  it("has sorted tags, and nil counts as none", () => {
+  it("decodeServiceEntries sorts tags, treats nil as empty and rejects wrong types", () => {
     assert.deepEqual(entriesOf({ a: ["y", "x"], b: [], c: null }), [
       { service: "a", tags: ["x", "y"] },
       { service: "b", tags: [] },
@@ -15,7 +15,7 @@ describe("a received list of services", () => {
     for (const wrong of [{ a: "x" }, { a: [1] }, ["a"]]) assert.throws(() => entriesOf(wrong), Malformed);
   });
 
-  it("has the same objects as the last one for unchanged services, and nothing else of it", () => {
+  it("decodeServiceEntries reuses the objects of unchanged services and returns no stale entries", () => {
     const before = entriesOf({ db: ["v1"], gone: ["v1"], web: ["v1", "v2"] });
     for (const tags of [["v1", "v3"], ["v1"], ["v1", "v2", "v3"], []]) {
       const [db, ...others] = entriesOf({ db: ["v1"], web: tags });
@@ -24,7 +24,7 @@ describe("a received list of services", () => {
     }
   });
 
-  it("is forgotten when too many different entries have arrived", () => {
+  it("decodeServiceEntries evicts cached entries beyond its size limit", () => {
     const [before] = entriesOf({ db: ["v1"] });
     for (let at = 0; at < 5; at++) entriesOf({ [`large-${at}`]: ["x".repeat(1024 * 1024)] });
     assert.notEqual(entriesOf({ db: ["v1"] })[0], before);

@@ -79,7 +79,7 @@ const reads = [...Object.values(readMethods), nodeServiceList].filter(
 
 describe("recorded reads", () => {
   for (const method of reads) {
-    it(`${method.method}: the request is read and written as it was`, async () => {
+    it(`a ${method.method} request recorded from Consul round-trips through our codec`, async () => {
       const { request } = await call(method.method.replace(".", "-"));
       const fields = new Fields(request.args);
       const query = method.decode(fields, "dc1");
@@ -87,7 +87,7 @@ describe("recorded reads", () => {
       same({ Datacenter: "dc1", ...options, ...method.encode(query, "dc1") }, withoutSource(request.args));
     });
 
-    it(`${method.method}: the reply is read and written as it was`, async () => {
+    it(`a ${method.method} response recorded from Consul round-trips through our codec`, async () => {
       const { request, response } = await call(method.method.replace(".", "-"));
       const query = method.decode(new Fields(request.args), "dc1");
       const fields = new Fields(response.body);
@@ -117,7 +117,7 @@ describe("recorded writes", () => {
     ],
   ];
   for (const [file, read] of commands) {
-    it(`${file.replace("-", ".")}: the request is read and written as it was`, async () => {
+    it(`a ${file.replace("-", ".")} request recorded from Consul round-trips through our codec`, async () => {
       const { request } = await call(file);
       const [write, ...others] = callsFor(read(new Fields(request.args)));
       assert.equal(others.length, 0);
@@ -126,7 +126,7 @@ describe("recorded writes", () => {
     });
   }
 
-  it("KVS.Apply: an unconditional set is answered by false, and means that it took effect", async () => {
+  it("KVS.Apply returns false for a successful unconditional set, as recorded from Consul", async () => {
     const { request, response } = await call("KVS-Apply");
     const op = decodeKvOp(new Fields(request.args));
     assert.equal(response.body, false);
@@ -134,7 +134,7 @@ describe("recorded writes", () => {
     assert.deepEqual(callsFor({ kind: "kv", op, now: 0 })[0]?.result(response.body), { kind: "took", effect: true });
   });
 
-  it("Txn.Apply: results are read and written as they were", async () => {
+  it("a Txn.Apply response recorded from Consul round-trips through our codec", async () => {
     const { request, response } = await call("Txn-Apply");
     const [write] = callsFor(decodeTxn(new Fields(request.args), 0));
     const result = write?.result(response.body);

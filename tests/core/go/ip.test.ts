@@ -11,7 +11,7 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 
 describe("an IP address", () => {
-  it("is what Go reads as one, and is printed as Go prints it", () => {
+  it("parseIp and formatIp canonicalize IPv4 and IPv6 addresses as Go does", () => {
     for (const [text, canonical] of [
       ["0.0.0.0", "0.0.0.0"],
       ["255.1.2.3", "255.1.2.3"],
@@ -35,7 +35,7 @@ describe("an IP address", () => {
     }
   });
 
-  it("is nothing else", () => {
+  it("parseIp, parseUnmappedIp and parseSocketIp reject malformed addresses", () => {
     for (const text of [
       "",
       "1.2.3",
@@ -71,27 +71,27 @@ describe("an IP address", () => {
     assert.equal(formatIp(new Uint8Array(5)), undefined);
   });
 
-  it("of IPv4 inside IPv6 is IPv4 for those who ask for it", () => {
+  it("parseUnmappedIp converts an IPv4-mapped IPv6 address to IPv4, and parseIp does not", () => {
     assert.equal(parseIp("::ffff:1.2.3.4")?.length, 16);
     assert.deepEqual(parseUnmappedIp("::ffff:102:304"), Uint8Array.of(1, 2, 3, 4));
     assert.equal(parseUnmappedIp("::fffe:1.2.3.4")?.length, 16);
     assert.equal(formatIpv6(parseIp("::ffff:1.2.3.4") as Uint8Array), "::ffff:102:304");
   });
 
-  it("for a socket may have a zone and no leading zeros", () => {
+  it("parseSocketIp accepts an IPv6 zone and rejects leading zeros in IPv4", () => {
     assert.deepEqual(parseSocketIp("fe80::1%eth0"), parseIp("fe80::1"));
     assert.deepEqual(parseSocketIp("0:00ff::1.2.3.0"), parseIp("0:ff::1.2.3.0"));
     for (const host of ["01.0.0.1", "1.0.0.01", "::ffff:1.02.3.4", "10.0.0.1%eth0", "localhost"])
       assert.equal(parseSocketIp(host), undefined, host);
   });
 
-  it("of any family written by the generator is read", () => {
+  it("parseIp accepts random IPv4 and IPv6 addresses and never throws on random strings", () => {
     fc.assert(fc.property(fc.ipV4(), (text) => assert.equal(parseIp(text)?.length, 4)));
     fc.assert(fc.property(fc.ipV6(), (text) => assert.equal(parseIp(text)?.length, 16)));
     fc.assert(fc.property(fc.string({ maxLength: 50 }), (text) => void parseIp(text)));
   });
 
-  it("survives the way to text and back, unless it holds IPv4", () => {
+  it("IPv6 addresses round-trip through formatIp and parseIp unless they are IPv4-mapped", () => {
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 16, maxLength: 16 }), (bytes) => {
         const printed = formatIp(bytes) as string;
@@ -102,7 +102,7 @@ describe("an IP address", () => {
 });
 
 describe("a network", () => {
-  it("holds addresses by their leading bits", () => {
+  it("networkContains matches addresses by CIDR prefix, and parseNetwork rejects invalid CIDRs", () => {
     const inside = (network: string, ip: string): boolean => networkContains(parseNetwork(network)!, parseIp(ip)!);
     assert.ok(inside("10.0.0.0/8", "10.255.0.1") && !inside("10.0.0.0/8", "11.0.0.1"));
     assert.ok(inside("172.16.0.0/12", "172.31.255.255") && !inside("172.16.0.0/12", "172.32.0.0"));

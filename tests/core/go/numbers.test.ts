@@ -3,7 +3,7 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 
 describe("a number as strconv reads it", () => {
-  it("is exact or refused", () => {
+  it("parseUint64 parses every uint64 exactly and rejects 2^64 as out of range", () => {
     fc.assert(
       fc.property(fc.bigInt(0n, 2n ** 64n - 1n), (number) => {
         const parsed = parseUint64(String(number), 10);
@@ -16,7 +16,7 @@ describe("a number as strconv reads it", () => {
     });
   });
 
-  it("has a prefix and underscores only in base 0", () => {
+  it("parseUint64 and parseInt64 accept base prefixes and underscores in base 0, but not in base 10", () => {
     for (const [text, value] of [
       ["0x_fF", 255],
       ["0b101", 5],
@@ -34,7 +34,7 @@ describe("a number as strconv reads it", () => {
     for (const text of ["0x1", "1_0", "+1", "-1", ""]) assert.ok("error" in parseUint64(text, 10), text);
   });
 
-  it("is what BigInt reads, or refused, whatever the word", () => {
+  it("parseInt64 agrees with BigInt on random decimal input, and reports range and syntax errors", () => {
     const digits = fc.oneof(
       fc.bigInt({ min: -(1n << 65n), max: 1n << 65n }).map(String),
       fc.tuple(fc.constantFrom("0x", "0b", "0o", "-0X"), fc.nat().map(String)).map(([prefix, rest]) => prefix + rest),
@@ -57,7 +57,7 @@ describe("a number as strconv reads it", () => {
     );
   });
 
-  it("is refused under the name of the function that Go calls", () => {
+  it("atoi, parseFloat64 and parseBool name Go's strconv function in their errors", () => {
     assert.deepEqual(atoi("+12"), { value: 12 });
     assert.deepEqual(atoi("0x1"), { error: 'strconv.Atoi: parsing "0x1": invalid syntax', problem: "syntax" });
     assert.deepEqual(parseFloat64("1.5e3"), { value: 1500 });

@@ -43,7 +43,7 @@ describe("linear regular expressions", () => {
   for (const line of cases.split("\n")) {
     const [pattern, text, outcome] = line.split("\t");
     if (pattern === undefined || text === undefined) continue;
-    it(`${pattern} against ${JSON.stringify(text)}: ${outcome}`, () => {
+    it(`Go regexp ${pattern} against ${JSON.stringify(text)}: ${outcome}`, () => {
       const result = compileRegex(pattern);
       const actual =
         "fault" in result ? result.fault : result.regex.test(text.replaceAll("\\n", "\n")) ? "matches" : "does not match";
@@ -51,7 +51,7 @@ describe("linear regular expressions", () => {
     });
   }
 
-  it("are explained as Go does when they are cut short", () => {
+  it("compileRegex reports unbalanced brackets and a trailing backslash with Go's messages", () => {
     const faults = [
       ["[", "missing closing ]: `[`"],
       ["a(", "missing closing ): `a(`"],
@@ -61,7 +61,7 @@ describe("linear regular expressions", () => {
     for (const [source, fault] of faults) assert.deepEqual(compileRegex(source), { fault: `error parsing regexp: ${fault}` });
   });
 
-  it("without regard to case know all cases of a letter", () => {
+  it("compileRegex applies Unicode case folding with (?i)", () => {
     for (const [pattern, text] of [
       ["^ALIVE$", "alive"],
       ["\u017f", "S"],
@@ -74,7 +74,7 @@ describe("linear regular expressions", () => {
     assert.ok(!compiled("(?i)^ALIVE$").test("alive!"));
   });
 
-  it("agree with JavaScript's on what both understand", () => {
+  it("compileRegex agrees with JavaScript's RegExp on their common syntax", () => {
     fc.assert(
       fc.property(
         fc.array(part, { maxLength: 5 }),
@@ -88,14 +88,14 @@ describe("linear regular expressions", () => {
     );
   });
 
-  it("take time linear in the text where backtracking would take forever", () => {
+  it("regexp matching finishes on patterns that cause catastrophic backtracking", () => {
     const text = `${"a".repeat(5000)}b`;
     assert.equal(compiled("(a+)+$").test(text), false);
     assert.equal(compiled("(a|aa|a?)*c").test(text), false);
     assert.equal(compiled("(?:(?:(?:a*)*)*)*c").test(text), false);
   });
 
-  it("end with an error when the steps of their request are spent", () => {
+  it("regexp matching throws when the request's filter budget is spent", () => {
     const budget = filterBudget(false);
     const regex = compiled("(a|b)+[~!]");
     assert.throws(() => {
@@ -106,20 +106,20 @@ describe("linear regular expressions", () => {
     }, /The filter takes too long to evaluate/);
   });
 
-  it("search for the text that a match must contain, before anything else", () => {
+  it("regexp matching stays within budget on a long text that lacks a required literal", () => {
     const text = "x".repeat(1_000_000);
     const budget = filterBudget(false);
     for (let at = 0; at < 10; at++) assert.equal(compiled("^x*web-[0-9]+$").test(text, budget), false);
   });
 
-  it("refuse a program that grows too large, and too deep a nest", () => {
+  it("compileRegex rejects a pattern that is too large or nested too deeply", () => {
     const large = compileRegex("(abcdefgh){900}");
     assert.ok("fault" in large && large.fault.includes("expression too large"));
     const deep = compileRegex("(".repeat(10_000));
     assert.ok("fault" in deep);
   });
 
-  it("answer or refuse any text, never throwing", () => {
+  it("compileRegex never throws on random patterns", () => {
     fc.assert(
       fc.property(fc.string({ unit: "binary", maxLength: 30 }), fc.string({ unit: "binary", maxLength: 20 }), (pattern, text) => {
         const result = compileRegex(pattern);
@@ -139,7 +139,7 @@ describe("linear regular expressions", () => {
 });
 
 describe("the groups of a regular expression", () => {
-  it("hold what JavaScript's groups hold, greedy or lazy", () => {
+  it("compileGroups captures the same greedy and lazy groups as JavaScript's RegExp", () => {
     const repeated = fc.tuple(
       fc.constantFrom("a", "[ab]", ".", "(a|ab)", "(b)", "(?:ab)"),
       fc.constantFrom("", "*", "+?", "??", "*?", "{1,2}"),

@@ -43,8 +43,8 @@ async function framesOf(chunks: readonly Bytes[], bytesMax?: number): Promise<{ 
   return frames;
 }
 
-describe("frames", () => {
-  it("come back as they went out, however the stream is cut", async () => {
+describe("peer transport frames", () => {
+  it("peer transport frames round-trip through FrameReader for any chunking", async () => {
     const frame = fc.record({ type: fc.nat(255), body: fc.uint8Array({ maxLength: 40 }) }, { noNullPrototype: true });
     await fc.assert(
       fc.asyncProperty(fc.array(frame, { maxLength: 8 }), fc.array(fc.nat(200)), async (frames, cuts) => {
@@ -59,7 +59,7 @@ describe("frames", () => {
     );
   });
 
-  it("beyond the limit are refused by their head alone, those cut short at the end", async () => {
+  it("FrameReader rejects an oversized frame by its header, and a truncated frame", async () => {
     await assert.rejects(framesOf([encodeFrame(1, new Uint8Array(11)).subarray(0, 5)], 10), { code: "bad-request" });
     await assert.rejects(framesOf([encodeFrame(1, new Uint8Array(11)).subarray(0, 15)]), { code: "bad-request" });
     await assert.rejects(framesOf([Uint8Array.of(0, 0)]), { code: "bad-request" });
@@ -72,7 +72,7 @@ describe("frames", () => {
 });
 
 describe("an outbox", () => {
-  it("writes what one turn gave it at once, and drops the oldest messages, never requests, when it overflows", async () => {
+  it("the peer Outbox coalesces writes, and on overflow drops the oldest messages but never requests", async () => {
     const written: string[] = [];
     let free: (() => void) | undefined;
     const stream: ByteStream = {
@@ -95,7 +95,7 @@ describe("an outbox", () => {
     assert.deepEqual(written, ["ab", "defghi"]);
   });
 
-  it("gathers requests until all who are ready have had their say, and sends a message with what was gathered", async () => {
+  it("the peer Outbox batches requests until the event loop turn ends or a Raft message is sent", async () => {
     const written: string[] = [];
     const waiting: (() => void)[] = [];
     const clock: Clock = {
@@ -124,7 +124,7 @@ describe("an outbox", () => {
     assert.deepEqual(written, ["abc", "de"]);
   });
 
-  it("knows what it has not sent when the stream goes, and sends no more", async () => {
+  it("the peer Outbox stops writing when its stream fails, and returns the unsent frames", async () => {
     const written: string[] = [];
     const stream: ByteStream = {
       ...streamOf([]),
@@ -145,11 +145,11 @@ describe("an outbox", () => {
     assert.deepEqual(outbox.unsent().map(text), ["b", "c"]);
   });
 
-  it("gives the connection up when nobody reads and nothing may be dropped", () => {
+  it("the peer Outbox aborts the connection when it overflows with frames that it may not drop", () => {
     let reason: Error | undefined;
     const outbox = new Outbox({ ...streamOf([]), abort: (why) => (reason = why) }, 2);
     for (let at = 0; at < 3; at++) outbox.push(utf8("x"), false);
-    assert.match(reason?.message ?? "", /does not read/);
+    assert.match(reason?.message ?? "", /is not reading/);
   });
 });
 
@@ -236,7 +236,7 @@ async function side(
 const at = (host: string): Address => ({ host, port: 1 });
 const located = (host: string, ...claimed: string[]) => ({ configured: at(host), needsLog: true, claimed: claimed.map(at) });
 
-describe("two servers", () => {
+describe("the peer transport between two servers", () => {
   it("learn each other's data format from the handshake", async () => {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");
@@ -252,7 +252,7 @@ describe("two servers", () => {
     );
   });
 
-  it("pass messages and requests both ways; what is sent while dialing arrives", async () => {
+  it("the peer transport carries messages and requests between servers, also a message sent while dialing", async () => {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");
     const b = await side(world, "b", "10.0.0.2");
@@ -267,7 +267,7 @@ describe("two servers", () => {
     assert.equal(text(await world.settle(a.peers.request("b", utf8("hello"), 1000))), "a said hello");
   });
 
-  it("hear a refusal with its code; one that is about connections cannot be faked", async () => {
+  it("Peers.request passes on a remote error code, but maps a remote connection-refused to rejected", async () => {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");
     let code: "rate-limited" | "connection-refused" = "rate-limited";
@@ -279,7 +279,7 @@ describe("two servers", () => {
     await assert.rejects(world.settle(a.peers.request("b", utf8("x"), 1000)), { code: "rejected" });
   });
 
-  it("reject a peer that speaks another version, is of another datacenter, or meant somebody else", async () => {
+  it("the peer transport rejects a handshake from another datacenter or for another server ID", async () => {
     for (const [more, to] of [
       [{ datacenter: "dc2" }, "b"],
       [{}, "c"],
@@ -295,7 +295,7 @@ describe("two servers", () => {
     }
   });
 
-  it("say who was rejected and who does not answer, and do not go on about it", async () => {
+  it("the peer transport logs rejected and unreachable servers at a limited rate", async () => {
     const world = new VirtualWorld();
     const said: string[] = [];
     const log = (message: string): void => void said.push(message);
@@ -309,7 +309,7 @@ describe("two servers", () => {
     assert.deepEqual(said.slice(2), ["rejected a server"]);
   });
 
-  it("keep a connection after a pause in which no ping was sent", async () => {
+  it("the peer transport keeps a connection after a process pause in which no ping was sent", async () => {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");
     await side(world, "b", "10.0.0.2");
@@ -321,7 +321,7 @@ describe("two servers", () => {
     assert.deepEqual(a.resets, []);
   });
 
-  it("tell a request that was not sent from one whose answer was lost", async () => {
+  it("Peers.request distinguishes an unsent request, a timeout and a lost response by error code", async () => {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");
     const b = await side(world, "b", "10.0.0.2", { answer: () => new Promise(() => {}) });
@@ -337,7 +337,7 @@ describe("two servers", () => {
     await lost;
   });
 
-  it("know that a request was not sent which waited behind what the other did not read", async () => {
+  it("Peers.request reports a request as unsent if it was still queued when the connection closed", async () => {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");
     const b = await side(world, "b", "10.0.0.2", { answer: () => new Promise(() => {}) });
@@ -353,8 +353,8 @@ describe("two servers", () => {
   });
 });
 
-describe("the end of a server", () => {
-  it("is told at once when its connection closes and a new one is refused, and once only", async () => {
+describe("detection of a stopped peer server", () => {
+  it("the peer transport calls onGone promptly and once when a connection closes and redialing is refused", async () => {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");
     const b = await side(world, "b", "10.0.0.2");
@@ -368,7 +368,7 @@ describe("the end of a server", () => {
     assert.deepEqual(a.gone, ["b"]);
   });
 
-  it("is not told when the network is cut, nor of a server that was never met", async () => {
+  it("the peer transport does not call onGone for a partitioned or never connected server", async () => {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");
     await side(world, "b", "10.0.0.2");
@@ -384,7 +384,7 @@ describe("the end of a server", () => {
     assert.deepEqual(a.gone, []);
   });
 
-  it("that nobody told leaves no connection behind, while one that is only idle keeps its own", async () => {
+  it("the peer transport closes a partitioned server's connection and keeps an idle server's", async () => {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");
     const b = await side(world, "b", "10.0.0.2");
@@ -398,7 +398,7 @@ describe("the end of a server", () => {
     assert.deepEqual(c.resets, ["b"]);
   });
 
-  it("is told when another process answers in its place", async () => {
+  it("the peer transport calls onGone when a server comes back with another boot ID", async () => {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");
     const b = await side(world, "b", "10.0.0.2");
@@ -429,7 +429,7 @@ describe("another address for a voter", () => {
     return { world, a, b, second };
   }
 
-  it("changes nothing while the first one answers, and its messages are not taken", async () => {
+  it("the peer transport ignores a voter's second address and its messages while the first one responds", async () => {
     const { world, a, second } = await claimed({});
     second.peers.connectTo(new Map([["a", located("10.0.0.1")]]));
     second.peers.send("a", utf8("vote"));
@@ -438,14 +438,14 @@ describe("another address for a voter", () => {
   });
 
   const cases: readonly (readonly [string, Partial<ServerStatus>, string])[] = [
-    ["is taken if it has the log", {}, "10.0.0.3 connected"],
-    ["is not taken with an empty log", { lastIndex: 0 }, "10.0.0.2 replaced"],
-    ["is not taken with an older log", { lastIndex: 8 }, "10.0.0.2 replaced"],
-    ["is not judged before it has read its log", { isLoaded: false, lastIndex: 0 }, "10.0.0.2 down"],
-    ["is not taken if it only relays to another address", { address: "10.0.0.4:1" }, "10.0.0.2 down"],
+    ["adopts its new address if the log there is complete", {}, "10.0.0.3 connected"],
+    ["rejects its new address if the log there is empty", { lastIndex: 0 }, "10.0.0.2 replaced"],
+    ["rejects its new address if the log there is older", { lastIndex: 8 }, "10.0.0.2 replaced"],
+    ["waits until its new address has loaded the log", { isLoaded: false, lastIndex: 0 }, "10.0.0.2 down"],
+    ["rejects its new address if that only relays to another", { address: "10.0.0.4:1" }, "10.0.0.2 down"],
   ];
   for (const [outcome, report, expected] of cases)
-    it(`${outcome}, after the first one has ended`, async () => {
+    it(`after a voter stops, the peer transport ${outcome}`, async () => {
       const silentHosts = Array.from({ length: 9 }, (_, number) => `10.0.1.${number}`);
       const { world, a, b } = await claimed(report, silentHosts);
       await b.stop();
@@ -455,8 +455,8 @@ describe("another address for a voter", () => {
     });
 });
 
-describe("a connection from anybody", () => {
-  it("never throws, and takes messages only after a handshake, whatever bytes come", async () => {
+describe("untrusted peer connections", () => {
+  it("Peers.accept throws only AgentError on random bytes, and delivers no message before a handshake", async () => {
     const hello = encodeFrame(frameType.hello, encodeHello(helloOf({ from: "x", to: "a" })));
     await fc.assert(
       fc.asyncProperty(fc.boolean(), fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 6 }), async (greets, parts) => {

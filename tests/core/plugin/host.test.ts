@@ -38,7 +38,7 @@ function diarist(diary: string[], name: string, more: Partial<Plugin> = {}): Plu
 }
 
 describe("the plugin host", () => {
-  it("sets all up, starts in the order of `after`, and stops in reverse", async () => {
+  it("PluginHost sets up all plugins, starts them in the order of `after`, and stops them in reverse", async () => {
     const diary: string[] = [];
     const running = host([diarist(diary, "ui", { after: ["http"] }), diarist(diary, "http")]);
     await running.start();
@@ -46,28 +46,28 @@ describe("the plugin host", () => {
     assert.deepEqual(diary, ["http set up", "ui set up", "http started", "ui started", "ui stopped", "http stopped"]);
   });
 
-  it("stops what had started when a start fails, and reports that failure", async () => {
+  it("PluginHost stops the started plugins and rethrows when one fails to start", async () => {
     const diary: string[] = [];
     const failing: Plugin = { name: "bad", setup: () => ({ start: () => Promise.reject(new Error("port taken")) }) };
     await assert.rejects(host([diarist(diary, "good"), failing, diarist(diary, "later")]).start(), /port taken/);
     assert.deepEqual(diary, ["good set up", "later set up", "good started", "good stopped"]);
   });
 
-  it("refuses a plugin whose port the runtime lacks, naming both", () => {
+  it("PluginHost rejects a plugin that needs a capability that the runtime lacks", () => {
     assert.throws(
       () => host([{ name: "dns", needs: ["crypto", "datagrams"], setup: () => {} }]),
       /Plugin "dns" needs datagrams, which the runtime "test" does not have/,
     );
   });
 
-  it("refuses unknown and circular predecessors, naming both sides", () => {
+  it("PluginHost rejects unknown or circular dependencies and duplicate plugin names", () => {
     const plugin = (name: string, after: string[]): Plugin => ({ name, after, setup: () => {} });
     assert.throws(() => host([plugin("a", ["b"])]), /"a" must start after "b", which is not among/);
     assert.throws(() => host([plugin("a", ["b"]), plugin("b", ["a"])]), /a after b after a/);
     assert.throws(() => host([plugin("a", []), plugin("a", [])]), /Two plugins are named "a"/);
   });
 
-  it("gives each plugin its section, parsed by its own schema", async () => {
+  it("PluginHost gives a plugin its configuration section, parsed by the plugin's schema", async () => {
     let given: unknown;
     const plugin: Plugin<number> = {
       name: "counter",
@@ -89,7 +89,7 @@ describe("the plugin host", () => {
     await assert.rejects(host([plugin], { counter: "seven" }).start(), /counter: must be a number/);
   });
 
-  it("hands extensions of a point to its owner, checked when they are plugged in", async () => {
+  it("PluginHost validates extensions and passes them to the owner of the extension point", async () => {
     const point: ExtensionPoint<string> = {
       name: "greeting",
       check: (text) => {
@@ -106,7 +106,7 @@ describe("the plugin host", () => {
     await assert.rejects(host([{ name: "two", setup: ({ extend }) => extend(point, "") }]).start(), /empty greeting/);
   });
 
-  it("remembers where each interface listens", async () => {
+  it("PluginHost.addresses returns the listen addresses that plugins announced", async () => {
     const running = host([{ name: "http", setup: ({ announce }) => announce("http", { host: "127.0.0.1", port: 8500 }) }]);
     await running.start();
     assert.deepEqual(running.addresses("http"), [{ host: "127.0.0.1", port: 8500 }]);
@@ -115,7 +115,7 @@ describe("the plugin host", () => {
 });
 
 describe("hooks", () => {
-  it("notify tells everyone, also after one of them threw", () => {
+  it("hooks.notify calls every listener even if one throws", () => {
     const heard: string[] = [];
     const broken: string[] = [];
     const hooks = createHooks((hook) => broken.push(hook));
@@ -127,7 +127,7 @@ describe("hooks", () => {
     assert.deepEqual([heard, broken], [["a"], ["leaderChanged"]]);
   });
 
-  it("filter passes the value through in order", () => {
+  it("hooks.filter passes the value through the filters in registration order", () => {
     const hooks = createHooks(() => {});
     hooks.onFilter("registerService", (service) => ({ ...service, name: `${service.name}-a` }));
     hooks.onFilter("registerService", (service) => ({ ...service, name: `${service.name}-b` }));

@@ -8,7 +8,7 @@ const start = (setup: Plugin["setup"], log: string[] = []) =>
   createAgent({ listen: "none", plugins: [{ name: "faulty", setup }], log: (line) => log.push(line) });
 
 describe("a server with a faulty plugin", () => {
-  it("leads, reloads and stops although a leader routine throws", async () => {
+  it("a server leads, reloads and stops although a plugin's leader routine throws", async () => {
     const fail = (): never => assert.fail("planted");
     const log: string[] = [];
     await using agent = await start(({ extend }) => extend(leaderRoutines, { start: fail, reconfigure: fail, stop: fail }), log);
@@ -19,12 +19,12 @@ describe("a server with a faulty plugin", () => {
       assert.match(log.join("\n"), new RegExp(`routine failed: method=${method}`));
   });
 
-  it("does not start if a leader routine has a misspelt method", async () => {
+  it("a server does not start if a plugin's leader routine has a misspelt method", async () => {
     const misspelt = start(({ extend }) => extend(leaderRoutines, { initialise() {} } as object));
     await assert.rejects(misspelt, /no method initialise/);
   });
 
-  it("does not start if an RPC method states no permissions, or has the name of another", async () => {
+  it("a server does not start if a plugin's RPC method declares no permissions or reuses a name", async () => {
     const adding = (method: object) =>
       start(({ extend }) => extend(rpcMethods, { handle: async () => null, ...method } as unknown as RpcMethod));
     await assert.rejects(adding({ name: "Own.Method" }), /needs is "open"/);

@@ -10,7 +10,7 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { constantRandom } from "../../support/virtual-clock.ts";
 
 describe("a Raft cluster of three, driven by hand", () => {
-  it("elects a leader, replicates a proposal, and applies it everywhere", () => {
+  it("three RaftMachines driven by hand elect a leader and all apply a proposal", () => {
     const ids = ["a", "b", "c"];
     const bootstrap = { servers: ids.map((id) => ({ id, address: `${id}:8300`, voter: true })) };
     const machines = new Map(

@@ -39,7 +39,7 @@ function follower() {
 }
 
 describe("a Raft follower that cannot write", () => {
-  it("needs a snapshot only after too many unwritten entries, however long its log on disk is", () => {
+  it("a Raft follower that cannot write needs a snapshot only after too many unwritten entries", () => {
     const { machine, receive } = follower();
     receive(commands(20), "written");
     receive(commands(7), "writeFailed");
@@ -48,7 +48,7 @@ describe("a Raft follower that cannot write", () => {
     assert.equal(machine.lacksSnapshot, true);
   });
 
-  it("does not drop its entries within a chunked command, where it could save no snapshot", () => {
+  it("a Raft follower that cannot write does not drop its entries in the middle of a chunked command", () => {
     const { machine, receive } = follower();
     receive([...commands(7), ...threePieces.slice(0, 2)], "writeFailed");
     assert.equal(machine.lacksSnapshot, false);
@@ -56,7 +56,7 @@ describe("a Raft follower that cannot write", () => {
     assert.equal(machine.lacksSnapshot, true);
   });
 
-  it("applies a chunked command only as a whole while it needs a snapshot", () => {
+  it("a Raft follower that cannot write and needs a snapshot applies a chunked command only as a whole", () => {
     const { machine, receive } = follower();
     receive(commands(8), "writeFailed");
     receive(threePieces.slice(0, 2), "writeFailed");

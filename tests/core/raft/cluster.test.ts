@@ -29,7 +29,7 @@ function runSeed(seed: number): Cluster {
 }
 
 describe("a Raft cluster under random faults", () => {
-  it(`is safe, and lives again once healed, for seeds ${seeds[0]} to ${seeds.at(-1)}`, () => {
+  it(`Raft is safe under random faults and commits again once healed, for seeds ${seeds[0]} to ${seeds.at(-1)}`, () => {
     let events = 0;
     let acknowledged = 0;
     for (const seed of seeds) {
@@ -44,7 +44,7 @@ describe("a Raft cluster under random faults", () => {
     assert.ok(acknowledged > seeds.length * 10, `${acknowledged} commands acknowledged in ${events} events`);
   });
 
-  it("keeps one history while copies of a server run beside it at other addresses", () => {
+  it("Raft keeps one history while copies of a server run at other addresses", () => {
     let acknowledged = 0;
     for (const seed of seeds.slice(0, Math.ceil(seeds.length / 2))) {
       try {
@@ -59,7 +59,7 @@ describe("a Raft cluster under random faults", () => {
     assert.ok(acknowledged > seeds.length * 10, `${acknowledged} commands acknowledged`);
   });
 
-  it("the same seed runs the same way twice", () => {
+  it("the Raft cluster simulation is deterministic for a seed", () => {
     const [left, right] = [runSeed(7), runSeed(7)];
     assert.deepEqual([left.events, left.committed, left.acknowledged], [right.events, right.committed, right.acknowledged]);
   });

@@ -37,32 +37,32 @@ function snapshot(index: number, term: number): SnapshotChunk {
 }
 
 describe("Raft's detection of conflicting logs", () => {
-  it("a leader may replace entries that the follower has not committed", () => {
+  it("Raft checkAppend lets a leader replace entries that the follower has not committed", () => {
     for (let previous = 0; previous <= 4; previous++)
       assert.doesNotThrow(() => checkAppend(follower(logOf("1:a 2:b 2:c", 2)), probe(logOf("1:a 2:b 3:x 3:y"), previous)));
   });
 
-  it("a leader's entry of another term at a committed index is a conflict", () => {
+  it("Raft checkAppend throws log-conflict for another term at a committed index", () => {
     for (let previous = 0; previous <= 3; previous++)
       assert.throws(() => checkAppend(follower(logOf("1:a 2:b 2:c", 3)), probe(logOf("1:a 2:b 3:x"), previous)), conflict);
   });
 
-  it("a leader's entry that contradicts what was committed before the follower's restart is a conflict", () => {
+  it("Raft checkAppend throws log-conflict for an entry that contradicts one committed before a restart", () => {
     assert.throws(() => checkAppend(follower(logOf("1:a 2:b 2:c"), 3), probe(logOf("1:a 2:b 3:x"), 2)), conflict);
   });
 
-  it("a leader's entry with the same index and term but other data is a conflict", () => {
+  it("Raft checkAppend throws log-conflict for the same index and term with other data", () => {
     for (let previous = 0; previous <= 3; previous++)
       assert.throws(() => checkAppend(follower(logOf("1:a 2:b 2:c", 3)), probe(logOf("1:a 2:b 2:x 3:y"), previous)), conflict);
   });
 
-  it("a leader's entry of a later term than the follower's snapshot that covers it is a conflict", () => {
+  it("Raft checkAppend throws log-conflict for an entry of a later term than the snapshot that covers it", () => {
     const { log } = RaftLog.restore([], { index: 10, term: 2 });
     assert.doesNotThrow(() => checkAppend(follower(log), probe(logOf("1:a 2:b"), 1)));
     assert.throws(() => checkAppend(follower(log), probe(logOf("1:a 3:x"), 1)), conflict);
   });
 
-  it("a leader's snapshot whose last entry cannot follow the committed ones is a conflict", () => {
+  it("Raft checkSnapshot throws log-conflict for a snapshot that cannot follow the committed entries", () => {
     const log = logOf("1:a 3:b", 2);
     assert.doesNotThrow(() => checkSnapshot(follower(log), snapshot(50, 3)));
     assert.throws(() => checkSnapshot(follower(log), snapshot(50, 2)), conflict);

@@ -24,8 +24,8 @@ class SlowStore extends MemoryRaftStore {
   }
 }
 
-describe("a Raft driver that is alone", () => {
-  it("leads at once, without waiting for an election timeout", async () => {
+describe("a single-server RaftDriver", () => {
+  it("a single-server RaftDriver becomes leader without waiting for an election timeout", async () => {
     const { driver, leaders, applied } = await openSingle();
     await settle();
     assert.equal(driver.isLeader(), true);
@@ -48,7 +48,7 @@ describe("a Raft driver that is alone", () => {
     await driver.stop();
   });
 
-  it("applies proposals in order and answers each with its own result", async () => {
+  it("RaftDriver applies proposals in order and returns each one's own result", async () => {
     const { driver, applied } = await openSingle();
     await settle();
     const results = await Promise.all(Array.from({ length: 100 }, (_, at) => driver.propose(utf8(`p${at}`))));
@@ -62,7 +62,7 @@ describe("a Raft driver that is alone", () => {
     await driver.stop();
   });
 
-  it("applies large entries a few at a time, so that it can end a turn between them", async () => {
+  it("RaftDriver applies large entries in small batches", async () => {
     const counts: number[] = [];
     const apply = (entries: readonly unknown[]) => {
       counts.push(entries.length);
@@ -75,7 +75,7 @@ describe("a Raft driver that is alone", () => {
     await driver.stop();
   });
 
-  it("lets timers run between two slices of a backlog, however many inputs arrive", async () => {
+  it("RaftDriver yields to timers between batches of an apply backlog, even when new input arrives", async () => {
     const clock = new VirtualClock();
     let [slices, spent] = [0, 0];
     clock.monotonic = () => spent;
@@ -96,7 +96,7 @@ describe("a Raft driver that is alone", () => {
     await driver.stop();
   });
 
-  it("writes what was proposed while a write was out as one batch", async () => {
+  it("RaftDriver writes all proposals made during a pending disk write as one batch", async () => {
     const store = new SlowStore();
     const { driver } = await openSingle({ store });
     for (let round = 0; round < 3; round++) {
@@ -117,7 +117,7 @@ describe("a Raft driver that is alone", () => {
     await driver.stop();
   });
 
-  it("answers a read index only after everything acknowledged before is applied", async () => {
+  it("RaftDriver.readIndex returns an index that covers every acknowledged proposal", async () => {
     const { driver } = await openSingle();
     await settle();
     const { index } = await driver.propose(utf8("x"));
@@ -128,7 +128,7 @@ describe("a Raft driver that is alone", () => {
     await driver.stop();
   });
 
-  it("refuses proposals and reads before it leads and after it stopped", async () => {
+  it("RaftDriver rejects proposals and reads before it is leader and after it stops", async () => {
     const store = new SlowStore();
     const { driver } = await openSingle({ store });
     await assert.rejects(driver.propose(utf8("early")), { code: "no-leader" });
@@ -139,7 +139,7 @@ describe("a Raft driver that is alone", () => {
     await assert.rejects(driver.readIndex(), { code: "closed" });
   });
 
-  it("waits for a disk that holds a write for longer than an election timeout: nobody else could lead", async () => {
+  it("a single-server RaftDriver stays leader while a disk write outlasts the election timeout", async () => {
     const store = new SlowStore();
     const { driver, clock, leaders } = await openSingle({ store });
     for (let round = 0; round < 3; round++) {
@@ -164,7 +164,7 @@ describe("a Raft driver that is alone", () => {
     await driver.stop();
   });
 
-  it("stops leading when its disk is full, tries again, and never applies the write that it refused", async () => {
+  it("RaftDriver steps down on a full disk, retries, and never applies the rejected proposal", async () => {
     const store = new MemoryRaftStore();
     const { driver, clock, applied, leaders, fatal } = await openSingle({ store });
     await settle();
@@ -197,7 +197,7 @@ describe("a Raft driver that is alone", () => {
     assert.deepEqual([driver.writeFailure, fatal], [undefined, []]);
   });
 
-  it("stops for good when a write fails with another error than `storage-failed`", async () => {
+  it("RaftDriver stops permanently when a write fails with an error other than storage-failed", async () => {
     const store = new SlowStore();
     const { driver, fatal } = await openSingle({ store });
     await settle();
@@ -209,7 +209,7 @@ describe("a Raft driver that is alone", () => {
     await assert.rejects(driver.propose(utf8("x")), { code: "closed" });
   });
 
-  it("stops for good when the state machine throws", async () => {
+  it("RaftDriver stops permanently when the FSM throws", async () => {
     const { driver, fatal } = await openSingle({
       driver: {
         apply() {
@@ -222,7 +222,7 @@ describe("a Raft driver that is alone", () => {
     await assert.rejects(driver.propose(utf8("x")), { code: "closed" });
   });
 
-  it("stops for good when an invariant of its machine is broken, whoever fed it", async () => {
+  it("RaftDriver stops permanently, without throwing at the caller, when an input breaks an invariant", async () => {
     const { driver, fatal } = await openSingle();
     await settle();
     const waits = driver.whenApplied(1000);
@@ -233,7 +233,7 @@ describe("a Raft driver that is alone", () => {
     await driver.stop();
   });
 
-  it("resumes after a restart with everything that was applied, in a higher term", async () => {
+  it("RaftDriver replays applied entries after a restart and continues in a higher term", async () => {
     const store = new MemoryRaftStore();
     const before = await openSingle({ store });
     await settle();
@@ -250,7 +250,7 @@ describe("a Raft driver that is alone", () => {
     await after.driver.stop();
   });
 
-  it("saves a snapshot when enough was applied, cuts the log, and resumes from both", async () => {
+  it("RaftDriver takes a snapshot at the threshold, compacts the log, and restarts from both", async () => {
     const store = new MemoryRaftStore();
     const snapshots = new MemorySnapshotStore();
     const limits = { snapshotThreshold: 100, trailingEntries: 10 };
@@ -301,7 +301,7 @@ describe("a Raft driver that is alone", () => {
     await resumed.stop();
   });
 
-  it("lets go of the state when it cannot be saved, whether the store had begun to read it or not", async () => {
+  it("RaftDriver releases the captured FSM state when saving a snapshot fails", async () => {
     let held = 0;
     let reads = 0;
     const full = new MemorySnapshotStore();
@@ -337,7 +337,7 @@ describe("a Raft driver that is alone", () => {
     assert.equal(reads, 1);
   });
 
-  it("an idle driver needs no timer", async () => {
+  it("an idle single-server RaftDriver sets no timers", async () => {
     const clock = new VirtualClock();
     let timers = 0;
     const counted = Object.assign(Object.create(clock), {

@@ -197,7 +197,7 @@ async function began(limits: Partial<RaftLimits> = {}): Promise<Group> {
 }
 
 describe("a group of Raft drivers", () => {
-  it("elects one leader and applies everywhere what it acknowledged", async () => {
+  it("three RaftDrivers elect a leader and all apply the acknowledged commands in order", async () => {
     const group = await began();
     const commands = Array.from({ length: 500 }, (_, at) => `command ${at}`);
     await group.propose(...commands);
@@ -206,7 +206,7 @@ describe("a group of Raft drivers", () => {
     await group.stopAll();
   });
 
-  it("answers linearizable reads with one round, and refuses them on followers", async () => {
+  it("Raft readIndex serves concurrent reads with one heartbeat round, and is rejected on a follower", async () => {
     const group = await began();
     await group.propose("x");
     const before = group.sent.filter((kind) => kind === "heartbeat").length;
@@ -223,7 +223,7 @@ describe("a group of Raft drivers", () => {
     await group.stopAll();
   });
 
-  it("a follower far behind gets the snapshot in chunks, also over a link that loses some", async () => {
+  it("a lagging Raft follower catches up from a chunked snapshot although some chunks are lost", async () => {
     const group = await began({ snapshotThreshold: 50, trailingEntries: 5 });
     const behind = group.follower;
     await group.stop(behind);
@@ -263,7 +263,7 @@ describe("a group of Raft drivers", () => {
     return { group, behind };
   }
 
-  it("takes another snapshot when the newest turns out to be corrupt as a follower is sent it", async () => {
+  it("a Raft leader takes a new snapshot when the one that it is sending turns out to be corrupt", async () => {
     const { group, behind } = await oneBehind();
     const { snapshots } = group.members.get(group.leader.state().id) as Member;
     const rotten = await snapshots.latest();
@@ -278,7 +278,7 @@ describe("a group of Raft drivers", () => {
     await group.stopAll();
   });
 
-  it("sends a snapshot less and less often to a follower that cannot store it", async () => {
+  it("a Raft leader backs off from sending a snapshot to a follower that cannot store it", async () => {
     const { group, behind } = await oneBehind();
     const member = group.members.get(behind) as Member;
     let refusals = 0;
@@ -296,7 +296,7 @@ describe("a group of Raft drivers", () => {
     await group.stopAll();
   });
 
-  it("keeps a leader that is paused for less than an election timeout, again and again since its election", async () => {
+  it("a newly elected Raft leader survives repeated pauses shorter than the election timeout", async () => {
     const group = await began();
     const { leader } = group;
     const { id, term } = leader.state();
@@ -312,7 +312,7 @@ describe("a group of Raft drivers", () => {
     await group.stopAll();
   });
 
-  it("loses a leader that is paused twice within a short time, although its followers answer", async () => {
+  it("an established Raft leader steps down after two pauses in quick succession", async () => {
     const group = await began();
     const { leader } = group;
     const { process } = group.members.get(leader.state().id) as Member;
@@ -328,7 +328,7 @@ describe("a group of Raft drivers", () => {
     await group.stopAll();
   });
 
-  it("loses one that is paused again and again, and is alone: it is excused once", async () => {
+  it("a Raft leader whose followers are down steps down by its second pause", async () => {
     const group = await began();
     const { leader } = group;
     const { process } = group.members.get(leader.state().id) as Member;
@@ -343,7 +343,7 @@ describe("a group of Raft drivers", () => {
     await group.stopAll();
   });
 
-  it("takes in a server as a learner, makes it a voter, and lets another go", async () => {
+  it("RaftDriver.change adds a non-voter, promotes it, and removes another server", async () => {
     const group = await began();
     await group.propose("x");
     await group.start("d", false);
@@ -366,7 +366,7 @@ describe("a group of Raft drivers", () => {
     await group.stopAll();
   });
 
-  it("transfers leadership without an election timeout", async () => {
+  it("RaftDriver.transferLeadership changes the leader without an election timeout", async () => {
     const group = await began();
     await group.propose("x");
     const before = group.leader;

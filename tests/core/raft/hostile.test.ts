@@ -116,8 +116,8 @@ function receive(machine: RaftMachine, now: number, message: RaftMessage): void 
   }
 }
 
-describe("a Raft machine among liars", () => {
-  it("keeps its invariants and throws only log conflicts, whatever it is told, in whatever role", () => {
+describe("RaftMachine with malicious peers", () => {
+  it("RaftMachine keeps its invariants and throws only log-conflict on random messages, in every role", () => {
     const roles = new Set<string>();
     for (let seed = 1; seed <= 400; seed++) {
       try {

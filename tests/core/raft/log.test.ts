@@ -85,8 +85,8 @@ function run(acts: readonly Act[]): { readonly log: RaftLog; readonly plain: Pla
   return { log, plain };
 }
 
-describe("the retained log", () => {
-  it("gives every entry as it was appended, packed or not", () => {
+describe("RaftLog", () => {
+  it("RaftLog returns entries unchanged after random appends, applies, purges and truncations", () => {
     fc.assert(
       fc.property(fc.array(anyAct, { maxLength: 12 }), fc.nat(100), fc.nat(100), (acts, from, to) => {
         const { log, plain } = run(acts);
@@ -111,7 +111,7 @@ describe("the retained log", () => {
     );
   });
 
-  it("stops counting bytes beyond the bound, and slices up to it", () => {
+  it("RaftLog.bytesBetween stops counting past its limit, and slice respects count and byte limits", () => {
     const { log } = run([
       { kind: "append", count: 3000, size: 100, newTerm: false, type: 0 },
       { kind: "apply", share: 100 },
@@ -123,7 +123,7 @@ describe("the retained log", () => {
     assert.equal(log.slice(10, 3000, 1000, 1).length, 1, "one always fits");
   });
 
-  it("finds where two logs may agree, term by term, also among packed entries", () => {
+  it("RaftLog.agreementHint returns the last entry at or below a given index and term", () => {
     fc.assert(
       fc.property(fc.array(anyAct, { maxLength: 12 }), fc.nat(100), fc.nat(8), (acts, share, term) => {
         const { log, plain } = run(acts);

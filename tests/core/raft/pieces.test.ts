@@ -20,8 +20,8 @@ const entriesOf = (command: Uint8Array, pieceBytes: number, from = 1, term = 1):
   cut(command, pieceBytes).map((data, at) => ({ index: from + at, term, type: entryPiece, data }));
 const wholes = (entries: readonly LogEntry[]): readonly LogEntry[] => entries.filter(({ type }) => type === entryCommand);
 
-describe("a command in pieces", () => {
-  it("comes out whole at its last piece, however the entries are handed over", () => {
+describe("chunked Raft commands", () => {
+  it("the Raft chunk Assembler emits the whole command at its last chunk, for any batching of entries", () => {
     const command = fc.uint8Array({ minLength: 1, maxLength: 100 });
     fc.assert(
       fc.property(command, fc.integer({ min: 9, max: 40 }), fc.integer({ min: 1, max: 7 }), (bytes, size, slice) => {
@@ -36,7 +36,7 @@ describe("a command in pieces", () => {
     );
   });
 
-  it("with a piece missing, of another term, or with anything between comes out nowhere, and the next one does", () => {
+  it("the Raft chunk Assembler drops a command with missing, mixed-term or interrupted chunks, but not the next", () => {
     const bytes = utf8("a command that is cut into five");
     const pieces = entriesOf(bytes, 16);
     const other = { index: 3, term: 1, type: entryNoop, data: new Uint8Array(0) };
@@ -54,7 +54,7 @@ describe("a command in pieces", () => {
     }
   });
 
-  it("made of anything never throws and holds no more than the largest command", () => {
+  it("the Raft chunk Assembler never throws on random entries and emits nothing beyond the size limit", () => {
     const entry = fc.record({
       index: fc.integer({ min: 1, max: 4 }),
       term: fc.integer({ min: 1, max: 2 }),
@@ -73,14 +73,14 @@ describe("a command in pieces", () => {
     );
   });
 
-  it("leaves the entries between commands as they are", () => {
+  it("the Raft chunk Assembler passes ordinary entries through unchanged", () => {
     const entries = [{ index: 1, term: 1, type: entryCommand, data: utf8("x") }];
     assert.equal(new Assembler().assemble(entries), entries);
   });
 });
 
-describe("a server in the middle of a command", () => {
-  it("takes the snapshot that is due after the rest was applied", async () => {
+describe("snapshots during a chunked command", () => {
+  it("RaftDriver postpones a due snapshot until a chunked command is fully applied", async () => {
     const assembler = new Assembler();
     const snapshots = new MemorySnapshotStore();
     let held: Uint8Array | undefined;
@@ -118,7 +118,7 @@ describe("a server in the middle of a command", () => {
   });
 });
 
-describe("a large write of a follower", () => {
+describe("forwarding of large writes to the leader", () => {
   const command = encode({ kind: "barrier", filler: new Uint8Array(3 * wholeBytesMax) });
 
   function pair(lose: (request: Extract<ServerRequest, { kind: "writePiece" }>) => AgentError | undefined = () => undefined) {
@@ -137,20 +137,20 @@ describe("a large write of a follower", () => {
     return { clock, written, receiver, sender };
   }
 
-  it("arrives in pieces and is proposed once, whole", async () => {
+  it("a large write is forwarded to the leader in chunks and proposed once, whole", async () => {
     const { sender, written } = pair();
     assert.equal(await sender.send("leader", command, 1000), 1);
     assert.deepEqual(written, [command]);
   });
 
-  it("two at a time do not mix", async () => {
+  it("two large writes forwarded to the leader concurrently do not mix their chunks", async () => {
     const { sender, written } = pair();
     const other = encode({ kind: "barrier", filler: new Uint8Array(2 * wholeBytesMax).fill(7) });
     await Promise.all([sender.send("leader", command, 1000), sender.send("leader", other, 1000)]);
     assert.deepEqual(new Set(written), new Set([command, other]));
   });
 
-  it("whose leader forgot the beginning is to be sent again", async () => {
+  it("a chunked forwarded write fails with no-leader and can be retried if the leader lost earlier chunks", async () => {
     let forget = true;
     const { receiver, sender, written } = pair(({ number }) => {
       if (forget && number === 3) receiver.stop();
@@ -162,7 +162,7 @@ describe("a large write of a follower", () => {
     assert.equal(written.length, 1);
   });
 
-  it("that breaks off is forgotten after a while", async () => {
+  it("the leader discards an incomplete chunked forwarded write after a timeout", async () => {
     const { clock, sender, written } = pair(({ number }) =>
       number === 2 ? new AgentError("timeout", { message: "late" }) : undefined,
     );
@@ -172,7 +172,7 @@ describe("a large write of a follower", () => {
     assert.deepEqual([clock.pending, written], [0, []]);
   });
 
-  it("of pieces that make no command is refused", async () => {
+  it("the leader rejects forwarded chunks that do not form a valid command", async () => {
     const { receiver } = pair();
     const [piece] = cut(utf8("not a command"));
     await assert.rejects(receiver.take("x", { kind: "writePiece", id: 1, number: 0, piece: piece as Uint8Array }), {
@@ -180,7 +180,7 @@ describe("a large write of a follower", () => {
     });
   });
 
-  it("beyond the largest command is refused before anything is sent", async () => {
+  it("a follower rejects a write beyond commandBytesMax with too-large instead of forwarding it", async () => {
     const { sender } = pair();
     await assert.rejects(sender.send("leader", new Uint8Array(commandBytesMax + 1), 1000), { code: "too-large" });
   });

@@ -32,7 +32,7 @@ function follower(restored: Partial<RaftRestored>) {
 }
 
 describe("a follower that was sent a snapshot", () => {
-  it("acknowledges it once its log begins there, whatever write was under way and whatever the leader asks", () => {
+  it("a Raft follower acknowledges an installed snapshot only after its log compaction is durable", () => {
     const { machine, receive, acknowledged, append } = follower({});
     receive({ ...append, previousIndex: 0, previousTerm: 0, entries: [entry(1, 4)] });
     const early = machine.takeWrite(1);
@@ -50,13 +50,13 @@ describe("a follower that was sent a snapshot", () => {
   });
 });
 
-describe("a server that starts from a snapshot which its log knows nothing of", () => {
+describe("Raft startup from a snapshot ahead of the log", () => {
   const cases: readonly (readonly [string, Partial<RaftRestored>])[] = [
-    ["since it is empty", { snapshot: point(50, 5), compacted: 20 }],
-    ["since it ends before it", { snapshot: point(50, 5), entries: [entry(21, 3), entry(22, 4)], compacted: 20 }],
+    ["is empty", { snapshot: point(50, 5), compacted: 20 }],
+    ["ends before it", { snapshot: point(50, 5), entries: [entry(21, 3), entry(22, 4)], compacted: 20 }],
   ];
   for (const [why, restored] of cases)
-    it(`${why}: has the log say so before it acknowledges anything`, () => {
+    it(`a restarted Raft follower compacts up to its snapshot before acknowledging, if its log ${why}`, () => {
       const { machine, receive, acknowledged, append } = follower(restored);
       receive({ ...append, previousIndex: 50, previousTerm: 5 });
       assert.deepEqual(acknowledged(), []);
@@ -67,7 +67,7 @@ describe("a server that starts from a snapshot which its log knows nothing of", 
       machine.validate();
     });
 
-  it("that knows has nothing to write", () => {
+  it("a restarted Raft follower writes nothing if its log is already compacted up to its snapshot", () => {
     const { machine } = follower({ snapshot: point(50, 5), compacted: 50 });
     assert.equal(machine.takeWrite(1), undefined);
     assert.equal(machine.durableIndex, 50);

@@ -144,8 +144,8 @@ function perform(group: Group, step: Act): void {
   }
 }
 
-describe("survivors of a lost majority", () => {
-  it("agree on a log that one of them held, the longest where they need one another, and on who they are", () => {
+describe("Raft recovery after quorum loss", () => {
+  it("Raft recovery after quorum loss converges on one survivor's log and on the new configuration", () => {
     const scenario = fc.record({
       seed: fc.nat(),
       before: fc.array(act, { maxLength: 120 }),

@@ -9,8 +9,8 @@ import { constantRandom } from "../../support/virtual-clock.ts";
 const entry = (index: number) => ({ index, term: 1, type: 0, data: utf8(`${index}`) });
 const snapshot = { index: 10, term: 1 };
 
-describe("a log that is restored", () => {
-  it("goes on behind its snapshot", () => {
+describe("restoring the Raft log", () => {
+  it("RaftLog.restore continues the log after its snapshot", () => {
     for (const entries of [[], [entry(11)], [entry(9), entry(10), entry(11)]]) {
       const { log, staleFrom } = RaftLog.restore(entries, snapshot, 8);
       assert.equal(staleFrom, undefined);
@@ -19,18 +19,18 @@ describe("a log that is restored", () => {
     }
   });
 
-  it("refuses to begin at an older snapshot than the one its entries were dropped for, also when it has none left", () => {
+  it("RaftLog.restore rejects a snapshot older than the compaction point, even if the log is empty", () => {
     for (const entries of [[], [entry(21)]]) {
       assert.throws(() => RaftLog.restore(entries, snapshot, 20), { code: "wal-corrupt", message: /begins at 21 .* ends at 10/ });
       assert.throws(() => RaftLog.restore(entries, undefined, 20), { code: "wal-corrupt", message: /begins at 21 .* ends at 0/ });
     }
   });
 
-  it("with entries missing behind the snapshot is refused", () => {
+  it("RaftLog.restore rejects a gap between the snapshot and the first entry", () => {
     assert.throws(() => RaftLog.restore([entry(12)], snapshot), { code: "wal-corrupt" });
   });
 
-  it("is refused when it has lost all terms of its snapshot, and so its votes and last entries", () => {
+  it("RaftMachine reports a lost log at startup if its stored term is below its snapshot's", () => {
     const configuration = encodeConfiguration({ servers: [{ id: "a", address: "a:8300", voter: true }] });
     const resume = (term: number): RaftMachine =>
       new RaftMachine({

@@ -54,8 +54,8 @@ class Lone {
   }
 }
 
-describe("a snapshot", () => {
-  it("is due at the threshold, but not sooner than the interval after the last one", () => {
+describe("Raft snapshot scheduling", () => {
+  it("a Raft snapshot is due at the entry threshold, but no sooner than the interval after the last one", () => {
     const server = new Lone({ snapshotThreshold: 10, snapshotInterval: 30_000 });
     assert.equal(server.apply(1000, 20), false);
     assert.equal(server.apply(29_000, 20), false);
@@ -65,13 +65,13 @@ describe("a snapshot", () => {
     assert.equal(server.apply(61_000, 1), true);
   });
 
-  it("does not wait when the log has grown too large for memory", () => {
+  it("a Raft snapshot is due before the interval when the log exceeds the byte threshold", () => {
     const server = new Lone({ snapshotThreshold: 10, snapshotInterval: 30_000, snapshotBytesThreshold: 5000 });
     assert.equal(server.apply(1000, 20), false);
     assert.equal(server.apply(2000, 40), true);
   });
 
-  it("is due once the log has grown by as much as the last one had, within bounds", () => {
+  it("a Raft snapshot is due once the log has grown by the last snapshot's size, within limits", () => {
     const server = new Lone({ snapshotThreshold: 1_000_000, snapshotBytesMin: 5000, snapshotBytesThreshold: 20_000 });
     assert.equal(server.apply(1000, 49), false);
     assert.equal(server.apply(2000, 1), true);
@@ -86,14 +86,14 @@ describe("a snapshot", () => {
     assert.equal(server.apply(11_000, 1), true);
   });
 
-  it("is not due for a few entries, however long it has been", () => {
+  it("a Raft snapshot is not due for a few entries, however much time passes", () => {
     const server = new Lone({ snapshotThreshold: 16, snapshotInterval: 30_000, snapshotQuiet: 1000 });
     assert.equal(server.apply(1_000_000, 1), false);
     assert.equal(server.wakeAt, Number.POSITIVE_INFINITY);
     assert.equal(server.wake(2_000_000), false);
   });
 
-  it("is due for a quarter of the threshold once nothing was written for a while: a restart has little to replay then", () => {
+  it("a Raft snapshot is due below the entry threshold once writes have been idle for a while", () => {
     const server = new Lone({ snapshotThreshold: 80, snapshotInterval: 30_000, snapshotQuiet: 1000 });
     assert.equal(server.apply(100, 20), false);
     assert.equal(server.apply(600, 20), false);
@@ -105,7 +105,7 @@ describe("a snapshot", () => {
     assert.equal(server.wakeAt, Number.POSITIVE_INFINITY);
   });
 
-  it("waits for more where the state is large: it would be written again and again for little", () => {
+  it("an idle Raft server takes a snapshot only once the log has a quarter of the last snapshot's size", () => {
     const server = new Lone({ snapshotThreshold: 80, snapshotInterval: 30_000, snapshotQuiet: 1000 });
     server.apply(100, 20);
     server.snapshotTaken(200, 20_000);
@@ -116,10 +116,10 @@ describe("a snapshot", () => {
   });
 });
 
-describe("servers that apply the same entries", () => {
+describe("Raft snapshot jitter", () => {
   const pair = (limits: Partial<RaftLimits>) => [0.25, 0.75].map((drawn) => new Lone(limits, { drawn, others: ["b"] }));
 
-  it("take their snapshots at different moments within an interval after the threshold", () => {
+  it("Raft servers take snapshots at different times within one interval after the threshold", () => {
     const servers = pair({ snapshotThreshold: 10, snapshotInterval: 1000 });
     const dueAfter = (now: number, entries: number) => servers.map((server) => server.apply(now, entries));
     assert.deepEqual(dueAfter(5000, 1), [false, false]);
@@ -128,7 +128,7 @@ describe("servers that apply the same entries", () => {
     assert.deepEqual(dueAfter(5750, 1), [false, true]);
   });
 
-  it("take them at different moments after the writes have ended", () => {
+  it("Raft servers take snapshots at different times after writes stop", () => {
     const servers = pair({ snapshotThreshold: 80, snapshotInterval: 1000, snapshotQuiet: 1000 });
     for (const server of servers) server.apply(100, 20);
     const dueAt = (now: number) => servers.map((server) => server.wake(now));
@@ -137,7 +137,7 @@ describe("servers that apply the same entries", () => {
     assert.deepEqual(dueAt(1850), [false, true]);
   });
 
-  it("take them at different sizes of the log, and none beyond the limit", () => {
+  it("Raft servers take snapshots at different log sizes, all below the byte threshold", () => {
     const servers = pair({ snapshotBytesThreshold: 16_000 });
     const dueAfter = (entries: number) => servers.map((server) => server.apply(100, entries));
     assert.deepEqual(dueAfter(120), [false, false]);
@@ -145,7 +145,7 @@ describe("servers that apply the same entries", () => {
     assert.deepEqual(dueAfter(20), [true, false]);
   });
 
-  it("have no jitter if there is only one", () => {
+  it("a single Raft server schedules snapshots without jitter", () => {
     const server = new Lone({ snapshotThreshold: 80, snapshotInterval: 1000, snapshotQuiet: 1000 }, { drawn: 0.75 });
     server.apply(100, 20);
     assert.equal(server.wakeAt, 1100);

@@ -52,8 +52,8 @@ function open(overrides: { readonly machine: object; readonly snapshots?: Snapsh
 const leader = { id: "a", term: 4, role: "leader", leader: "a", appliedIndex: 60 };
 const follower = { id: "b", term: 4, role: "follower", leader: "a", appliedIndex: 0 };
 
-describe("a snapshot on its way to a follower", () => {
-  it("whose attempt was replaced by another says nothing of how the old one ended: the leader would begin again without end", async () => {
+describe("Raft snapshot transfer", () => {
+  it("SnapshotTransfer reports no result for an attempt that a newer one replaced", async () => {
     const { transfer, fed, sent, snapshots } = open({ machine: leader });
     await snapshots.save(point, content());
     // The follower was removed and added again while a chunk waits for its answer, so the leader
@@ -72,7 +72,7 @@ describe("a snapshot on its way to a follower", () => {
     assert.deepEqual(fed, [{ kind: "snapshotSent", to: "b", ok: true, index: 50 }]);
   });
 
-  it("that is stopped while it is being stored leaves the disk at rest", async () => {
+  it("SnapshotTransfer.stop waits until the store has finished with a partly received snapshot", async () => {
     let finish = (): void => {};
     const slow: SnapshotStore = {
       latest: async () => undefined,
@@ -153,7 +153,7 @@ describe("a snapshot on its way to a follower", () => {
     return { from, to, machines, offsets, carry, save, whole };
   }
 
-  it("goes on where it was cut off, also when its leader was elected again meanwhile", async () => {
+  it("SnapshotTransfer resumes at the interrupted offset, even after the leader's re-election", async () => {
     const { from, machines, offsets, carry, whole } = await cutOff();
     machines.a.term = 6;
     machines.b.term = 6;
@@ -164,7 +164,7 @@ describe("a snapshot on its way to a follower", () => {
     await whole();
   });
 
-  it("restarts when its leader has another file by now, though it is of the same index", async () => {
+  it("SnapshotTransfer restarts from the beginning if the leader has a new file for the same index", async () => {
     const { from, offsets, carry, save, whole } = await cutOff();
     await save();
     void from.transfer.sendTo("b");
@@ -173,7 +173,7 @@ describe("a snapshot on its way to a follower", () => {
     await whole();
   });
 
-  it("is forgotten when nothing more of it comes", async () => {
+  it("SnapshotTransfer discards a partly received snapshot after a timeout", async () => {
     const { from, to, offsets, carry } = await cutOff();
     await to.clock.advance(300_000);
     assert.equal(to.clock.pending, 0);

@@ -52,8 +52,8 @@ function elected(): { readonly machine: RaftMachine; readonly write: () => void;
   return { machine, write, propose };
 }
 
-describe("what a leader takes on before it is committed", () => {
-  it("is bounded as ever after entries of earlier leaders were committed, which nobody had counted", () => {
+describe("the Raft leader's limit on uncommitted bytes", () => {
+  it("a Raft leader still enforces uncommittedBytesMax after committing entries of earlier terms", () => {
     const { propose } = elected();
     assert.equal(propose(400).kind, "accepted");
     assert.deepEqual(propose(400), { kind: "dropped", id: 2, reason: "overloaded" });

@@ -35,14 +35,14 @@ const anyMessage = fc.oneof(
 ) as unknown as fc.Arbitrary<RaftMessage>;
 
 describe("raft wire", () => {
-  it("every message comes back as it went out", () => {
+  it("every Raft message round-trips through encodeMessage and decodeMessage", () => {
     fc.assert(
       fc.property(anyMessage, (message) => assert.deepEqual(decodeMessage(encodeMessage(message)), message)),
       { numRuns: 500 },
     );
   });
 
-  it("cut, damaged or random bytes are no message, or another one, and never thrown at", () => {
+  it("Raft decodeMessage rejects truncated input and never throws on corrupted or random bytes", () => {
     fc.assert(
       fc.property(anyMessage, fc.nat(), fc.nat(255), (message, place, change) => {
         const encoded = encodeMessage(message).slice();
@@ -60,7 +60,7 @@ describe("raft wire", () => {
     );
   });
 
-  it("fields of another type, out of range or missing make it no message", () => {
+  it("Raft decodeMessage rejects mistyped, out-of-range and missing fields, and ignores extra ones", () => {
     const good: unknown[] = [6, "a", "b", 3, 1, 1];
     assert.equal(decodeMessage(encode(good))?.kind, "heartbeat");
     assert.equal(decodeMessage(encode([...good, "from a later version"]))?.kind, "heartbeat");

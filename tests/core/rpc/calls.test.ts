@@ -40,7 +40,7 @@ async function serving(handlers: Record<string, RpcHandler>, options: Partial<Rp
 describe("unauthenticated callers at the server port", () => {
   const ping = { "Status.Ping": async () => ({}) };
 
-  it("lose their slots to new callers, while a member keeps its connection", async () => {
+  it("the RPC server serves existing and new clients during a flood of idle unauthenticated connections", async () => {
     const limits = { connectionsPerClientMax: () => 4, handshakeTimeout: 5000, connectionsMax: 16, descriptorsMax: 64 };
     const { world, client } = await serving(ping, { limits });
     await world.settle(client.call(at, "Status.Ping", {}, { timeout: 1000 }));
@@ -50,7 +50,7 @@ describe("unauthenticated callers at the server port", () => {
     for (const caller of [client, newcomer]) await world.settle(caller.call(at, "Status.Ping", {}, { timeout: 1000 }));
   });
 
-  it("get only so many handshakes that fail", async () => {
+  it("the RPC server rate-limits failing TLS handshakes from one address", async () => {
     let handshakes = 0;
     const secure = () => Promise.reject(new Error(`handshake ${++handshakes} failed`));
     const limits = { connectionsPerClientMax: () => 1000, handshakeTimeout: 5000 };
@@ -70,10 +70,11 @@ describe("unauthenticated callers at the server port", () => {
 describe("msgpack-rpc", () => {
   const recorded = vectors(/-rpc-[A-Z]/).filter((vector) => vector.response_hex !== undefined);
 
-  it("the recorded calls are all here", () => assert.ok(recorded.length >= 30, `${recorded.length}`));
+  it("the msgpack-rpc test vectors include at least 30 recorded calls", () =>
+    assert.ok(recorded.length >= 30, `${recorded.length}`));
 
   for (const vector of recorded) {
-    it(`reads ${vector.file} and writes the same bytes`, async () => {
+    it(`msgpack-rpc decodes ${vector.file} and re-encodes the same bytes`, async () => {
       const reader = new ValueReader(sourceOf(bytesOf(vector.hex)));
       const request = await readRequest(reader);
       assert.equal(`-rpc-${request?.method.replace(".", "-")}.json`, vector.file.slice(3));
@@ -99,7 +100,7 @@ describe("msgpack-rpc", () => {
     });
   }
 
-  it("random bytes are malformed, or requests", async () => {
+  it("msgpack-rpc readRequest throws only Malformed on random bytes", async () => {
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ maxLength: 100 }), async (noise) => {
         try {
@@ -113,7 +114,7 @@ describe("msgpack-rpc", () => {
 });
 
 describe("the server port", () => {
-  it("answers calls over yamux, many at once over one connection", async () => {
+  it("the RPC server responds to a call over yamux while another is blocked", async () => {
     let release: () => void = () => {};
     const held = new Promise<void>((resolve) => {
       release = resolve;
@@ -132,7 +133,7 @@ describe("the server port", () => {
     assert.equal(text(answer.get("Key") as Bytes), "a");
   });
 
-  it("answers plain calls on one connection in order, and one for an unknown method is the last", async () => {
+  it("the RPC server responds to non-multiplexed calls in order, and closes after an unknown method", async () => {
     const { world } = await serving({ "Status.Ping": async () => ({}) });
     const stream = await world.settle(world.streams("127.0.0.9").connect(at, { timeout: 1000 }));
     const request = (method: string, sequence: number) => concat([encode({ Seq: sequence, ServiceMethod: method }), encode({})]);
@@ -147,7 +148,7 @@ describe("the server port", () => {
     assert.equal(await world.settle(readResponse(reader)), undefined);
   });
 
-  it("unknown services, unknown methods and names without a dot get the words of Go's net/rpc", async () => {
+  it("the RPC server returns Go's net/rpc errors for an unknown service or method, or a name without a dot", async () => {
     const { world, client } = await serving({ "Status.Ping": async () => ({}) });
     const refusal = (method: string) =>
       world.settle(
@@ -161,7 +162,7 @@ describe("the server port", () => {
     assert.equal(await refusal("Nope"), "rpc: service/method request ill-formed: Nope");
   });
 
-  it("a method's error reaches the caller under the code its text stands for, and the stream is used again", async () => {
+  it("RpcClient derives the error code from a handler's message, and the next call succeeds", async () => {
     const { world, client } = await serving({
       "KVS.Apply": async () => {
         throw new Error("No cluster leader");
@@ -173,7 +174,7 @@ describe("the server port", () => {
     assert.equal(text((await world.settle(client.call(at, "KVS.Get", { Key: "k" }))) as Bytes), "k");
   });
 
-  it("a server that is closing ends the stream without an answer, as Consul's callers expect before they ask another", async () => {
+  it("the RPC server closes the stream without a response during shutdown, as Consul's clients expect", async () => {
     const { world, client, lines } = await serving({
       "KVS.Get": () => Promise.reject(new AgentError("closed", { message: "The agent is shutting down" })),
     });
@@ -184,7 +185,7 @@ describe("the server port", () => {
     assert.deepEqual(lines, []);
   });
 
-  it("a caller that gives up aborts the handler", async () => {
+  it("the RPC server cancels a handler when its caller times out", async () => {
     let aborted = false;
     const { world, client } = await serving({
       "KVS.Get": (_args, { cancel }) =>
@@ -200,7 +201,7 @@ describe("the server port", () => {
     assert.ok(aborted);
   });
 
-  it("a call beyond what a connection carries was certainly not sent, and may be made elsewhere", async () => {
+  it("RpcClient rejects a call as unsent when 4,096 are pending on the connection", async () => {
     const { world, client } = await serving({ "Test.Wait": () => new Promise(() => {}) });
     const waiting = Array.from({ length: 4096 }, () => client.call(at, "Test.Wait", {}).catch(() => undefined));
     await assert.rejects(world.settle(client.call(at, "Test.Wait", {})), {
@@ -211,7 +212,7 @@ describe("the server port", () => {
     await world.settle(Promise.all(waiting));
   });
 
-  it("one connection does not use up what others need for their requests, and is told when it asks for too much", async () => {
+  it("the RPC server rate-limits a connection that holds too many request bytes, and still serves others", async () => {
     const limits = { connectionsPerClientMax: () => 4, handshakeTimeout: 5000, requestBytesInFlightMax: 1_000_000 };
     const hold: RpcHandler = (_args, { cancel }) =>
       new Promise((_resolve, reject) => cancel.addEventListener("abort", () => reject(new Error("nobody waits"))));
@@ -238,7 +239,7 @@ describe("the server port", () => {
     assert.equal(await world.settle(other.call(at, "Test.Size", { Value: new Uint8Array(400_000) })), 400_000);
   });
 
-  it("other first bytes are refused with a line in the log", async () => {
+  it("the RPC server closes and logs a connection with an unsupported first byte", async () => {
     const { world, lines } = await serving({});
     for (const byte of [
       firstByte.raft,
@@ -259,7 +260,7 @@ describe("the server port", () => {
     assert.equal(lines[7], "error: unrecognized RPC byte");
   });
 
-  it("a connection that says nothing is closed after the handshake timeout, and those beyond the limit at once", async () => {
+  it("the RPC server closes a silent connection at the handshake timeout, and one over the limit at once", async () => {
     const { world, lines } = await serving({});
     const connect = () => world.settle(world.streams("127.0.0.9").connect(at, { timeout: 1000 }));
     const silent = [await connect(), await connect(), await connect(), await connect()];
@@ -271,7 +272,7 @@ describe("the server port", () => {
     await connect();
   });
 
-  it("what the agent plugs in takes over by first byte", async () => {
+  it("the RPC server hands a connection to the upgrade handler registered for its first byte", async () => {
     const taken: string[] = [];
     const { world } = await serving(
       {},
@@ -293,7 +294,7 @@ describe("the server port", () => {
     assert.deepEqual(taken, ["hi"]);
   });
 
-  it("a connection that its handler has left is closed, and counts against its client until then", async () => {
+  it("the RPC server closes a connection after its upgrade handler returns, and counts it until then", async () => {
     const { world, lines } = await serving({}, { upgrades: new Map([[firstByte.snapshot, async () => {}]]) });
     const connect = async () => {
       const stream = await world.settle(world.streams("127.0.0.9").connect(at, { timeout: 1000 }));
@@ -308,7 +309,7 @@ describe("the server port", () => {
     assert.deepEqual(lines, ["error: rpc: too many connections"]);
   });
 
-  it("a session is closed when its last call is older than the idle time, and the next call dials again", async () => {
+  it("RpcClient reuses a session until the idle timeout, then dials again", async () => {
     const { world } = await serving({ "Status.Ping": async () => ({}) });
     const streams = world.streams("127.0.0.9");
     let dials = 0;
@@ -330,7 +331,7 @@ describe("the server port", () => {
     await client.close();
   });
 
-  it("a session that the server ends leaves no timer behind", async () => {
+  it("RpcClient leaks no timer when the server ends the session", async () => {
     const { world, server } = await serving({ "Status.Ping": async () => ({}) });
     const clock = new VirtualClock();
     const client = new RpcClient({ streams: world.streams("127.0.0.9"), clock });
@@ -340,7 +341,7 @@ describe("the server port", () => {
     assert.equal(clock.pending, 0);
   });
 
-  it("nobody listens: the error is Consul's", async () => {
+  it("RpcClient rejects with Consul's connection-refused message for a closed port", async () => {
     const { world, client } = await serving({});
     await assert.rejects(world.settle(client.call({ host: "127.0.0.1", port: 1 }, "Status.Ping", {})), {
       code: "connection-refused",

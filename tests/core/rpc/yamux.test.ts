@@ -55,7 +55,7 @@ function bare(side: "client" | "server", accept?: (stream: YamuxStream) => void)
 const settled = () => new Promise((resolve) => setImmediate(resolve));
 
 describe("yamux", () => {
-  it("reads the opening that a Consul agent sends, and accepts it as Consul does", async () => {
+  it("yamux accepts a stream opening recorded from Consul and acknowledges it with the same bytes as Consul", async () => {
     const [opening] = vectors(/108-rpc-yamux-open-c/);
     const accepted: YamuxStream[] = [];
     const { near, written } = bare("server", (stream) => accepted.push(stream));
@@ -67,21 +67,21 @@ describe("yamux", () => {
     assert.match(text((await accepted[0]?.read()) as Bytes), /Health\.NodeChecks/);
   });
 
-  it("opens a stream with the bytes that a Consul agent sends", async () => {
+  it("yamux opens a stream with the same bytes as a Consul agent", async () => {
     const { session, written } = bare("client");
     session.open().write(utf8("x"));
     await settled();
     assert.equal(written(), "00010001000000010000000000000000000000010000000178");
   });
 
-  it("answers a ping with its value", async () => {
+  it("yamux echoes the value of a ping", async () => {
     const { near, written } = bare("server");
     near.write(bytesOf("000200010000000012345678"));
     await settled();
     assert.equal(written(), "000200020000000012345678");
   });
 
-  it("many streams carry any content both ways, beyond their windows, and nothing is left afterwards", async () => {
+  it("yamux carries more than a window both ways on concurrent streams, and leaks no stream", async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(fc.nat(900_000), { minLength: 1, maxLength: 6 }), async (sizes) => {
         const { client, server, accepted } = sessions();
@@ -112,7 +112,7 @@ describe("yamux", () => {
     );
   });
 
-  it("a reader that does not read stops the writer at one window, and only on its own stream", async () => {
+  it("yamux blocks a writer after one unread window, without blocking other streams", async () => {
     const { client, accepted } = sessions();
     const slow = client.open();
     const quick = client.open();
@@ -126,7 +126,7 @@ describe("yamux", () => {
     await slow.drained();
   });
 
-  it("a session stops reading at 8 MiB of memory, also if that holds frames of one byte each", async () => {
+  it("a yamux session stops reading at 8 MiB of memory, even if that holds one-byte frames", async () => {
     const accepted: YamuxStream[] = [];
     const { near } = bare("server", (stream) => accepted.push(stream));
     const opening = (id: number): Bytes => Uint8Array.of(0, 1, 0, 1, 0, 0, 0, id, 0, 0, 0, 0);
@@ -139,7 +139,7 @@ describe("yamux", () => {
     assert.equal(accepted.length, 2);
   });
 
-  it("a peer that sends beyond the window loses the connection with go-away 1", async () => {
+  it("yamux ends the session with a GoAway protocol error when the peer exceeds the window", async () => {
     const accepted: YamuxStream[] = [];
     const { near, session, written } = bare("server", (stream) => accepted.push(stream));
     near.write(bytesOf("000100010000000100000000"));
@@ -150,7 +150,7 @@ describe("yamux", () => {
     assert.ok(written().endsWith("000300000000000000000001"), written());
   });
 
-  it("a wrong version, an unknown type and a stream of the wrong parity end the session", async () => {
+  it("yamux ends the session on a wrong version, an unknown frame type or an invalid stream ID", async () => {
     for (const head of [
       "010000000000000100000000",
       "000400000000000100000000",
@@ -164,7 +164,7 @@ describe("yamux", () => {
     }
   });
 
-  it("streams beyond the limit are refused with RST, and frames for streams that are gone are skipped", async () => {
+  it("yamux resets streams beyond streamsMax and skips their frames", async () => {
     const { client, server, accepted } = sessions({ streamsMax: 1 });
     const first = client.open();
     const second = client.open();
@@ -177,7 +177,7 @@ describe("yamux", () => {
     assert.equal(text((await (accepted[0] as YamuxStream).read()) as Bytes), "kept");
   });
 
-  it("RST aborts the handler that waits at the other end", async () => {
+  it("aborting a yamux stream fires the cancel signal at the other end", async () => {
     const { client, accepted } = sessions();
     const stream = client.open();
     await settled();
@@ -188,7 +188,7 @@ describe("yamux", () => {
     assert.equal(heard, 1);
   });
 
-  it("a keepalive that is not answered within ten seconds ends the session; an answered one does not", async () => {
+  it("yamux ends the session only when a keepalive gets no response within 10 s", async () => {
     const { world, client, near } = sessions();
     await world.pass(65_000);
     assert.equal(client.closed.aborted, false);
@@ -198,7 +198,7 @@ describe("yamux", () => {
     assert.match(String(client.closed.reason), /keepalive timeout/);
   });
 
-  it("a connection that takes no bytes for ten seconds ends the session", async () => {
+  it("yamux ends the session when a write is blocked for 10 s", async () => {
     const world = new VirtualWorld();
     const [near] = streamPair(left, right);
     const session = new YamuxSession(near, { side: "client", clock: world.clock });
@@ -207,7 +207,7 @@ describe("yamux", () => {
     assert.match(String(session.closed.reason), /write timeout/);
   });
 
-  it("random bytes, and random frames, never do more than end the session", async () => {
+  it("yamux closes the session without crashing on random bytes and frames", async () => {
     const frame = fc
       .tuple(fc.nat(4), fc.nat(15), fc.nat(4), fc.nat(300_000), fc.uint8Array({ maxLength: 64 }))
       .map(([type, flags, id, length, content]) =>

@@ -41,8 +41,8 @@ class Pair {
   }
 }
 
-describe("a call", () => {
-  it("of the largest size is carried out once, although fragments are lost, duplicated and reordered", async () => {
+describe("calls between Serf members", () => {
+  it("a maximum-size call between Serf members runs once despite lost, duplicated and reordered fragments", async () => {
     const pair = new Pair();
     pair.delays = (count) => (count % 5 === 0 ? [] : count % 3 === 0 ? [2, 400] : [count % 40]);
     const request = Uint8Array.from({ length: callBytesMax }, (_, at) => at % 251);
@@ -55,7 +55,7 @@ describe("a call", () => {
     [40_000, "answered"],
     [55_000, "lost"],
   ] as const) {
-    it(`whose work takes ${workTime} ms is ${kind}`, async () => {
+    it(`a call between Serf members whose handler takes ${workTime} ms ends as "${kind}"`, async () => {
       assert.equal((await Object.assign(new Pair(), { workTime }).call()).kind, kind);
     });
   }
@@ -64,20 +64,20 @@ describe("a call", () => {
     [1, "unreached", 0],
     [3, "lost", 1],
   ] as const) {
-    it(`is ${kind} if the network fails after ${arrived} fragments`, async () => {
+    it(`a call between Serf members ends as "${kind}" if the network fails after ${arrived} fragments`, async () => {
       const pair = new Pair();
       pair.delays = (count) => (count <= arrived ? [1] : []);
       assert.deepEqual([(await pair.call()).kind, pair.served.length], [kind, served]);
     });
   }
 
-  it("is not carried out if its request arrives after the caller has given up", async () => {
+  it("a call between Serf members does not run if its request arrives after the caller timed out", async () => {
     const pair = new Pair();
     pair.delays = (count) => [count <= 2 ? 1 : 10_000];
     assert.deepEqual([(await pair.call()).kind, pair.served.length], ["lost", 0]);
   });
 
-  it("cannot be replayed, not even to a callee that has restarted", async () => {
+  it("a call between Serf members cannot be replayed, even to a restarted callee", async () => {
     const pair = new Pair();
     await pair.call();
     const recorded = pair.sent.filter(({ way }) => way === "ask");
@@ -85,7 +85,7 @@ describe("a call", () => {
     assert.equal(pair.served.length, 1);
   });
 
-  it("gets no answer to a fragment that was cut off", async () => {
+  it("a Serf member sends no response to a truncated call fragment", async () => {
     const pair = new Pair();
     await pair.call();
     const [first] = pair.sent.splice(0) as [CallFragment];
@@ -94,7 +94,7 @@ describe("a call", () => {
     assert.deepEqual(pair.sent, []);
   });
 
-  it("is refused while too many are open, and ends when its member stops", async () => {
+  it("a call between Serf members returns busy beyond 256 pending calls, which end when the caller stops", async () => {
     const { caller } = new Pair();
     const outcomes = Promise.all(Array.from({ length: 257 }, () => caller.call("callee", utf8("a"))));
     caller.stop();

@@ -61,8 +61,8 @@ const outcome = (work: Promise<unknown>): Promise<string> =>
     (error: unknown) => messageOf(error),
   );
 
-describe("a change of the keys", () => {
-  it("is answered when it is stored, not before", async () => {
+describe("gossip keyring changes", () => {
+  it("a gossip keyring change is acknowledged only after it is stored", async () => {
     const world = new VirtualWorld();
     const asks: (() => void)[] = [];
     const storeKeys = () => new Promise<void>((resolve) => asks.push(resolve));
@@ -79,7 +79,7 @@ describe("a change of the keys", () => {
     assert.equal(done, true);
   });
 
-  it("that cannot be stored is refused with the reason, and may be asked for again", async () => {
+  it("a gossip keyring change that cannot be stored fails with the reason and can be retried", async () => {
     const world = new VirtualWorld();
     let full = true;
     const storeKeys = async () => {
@@ -96,7 +96,7 @@ describe("a change of the keys", () => {
     assert.equal(await world.settle(outcome(pool.keys("install", fresh))), "done");
   });
 
-  it("that a hanging disk keeps waiting is bounded: further ones are refused", async () => {
+  it("a gossip keyring change is rejected while 64 others wait for a hanging disk", async () => {
     const world = new VirtualWorld();
     const { pool, log } = await started(world, "a", { keyring: new Keyring([old]), storeKeys: () => new Promise(() => {}) });
     const asked = Array.from({ length: 70 }, () => outcome(pool.keys("use", old)));
@@ -110,7 +110,7 @@ describe("a change of the keys", () => {
 
   for (const crashing of ["install", "use", "remove"] as const)
     for (const moment of ["before its file is replaced", "after its file was replaced, before it answers"] as const)
-      it(`survives a member that is killed at ${crashing}, ${moment}`, async () => {
+      it(`gossip key rotation survives a member killed at ${crashing}, ${moment}`, async () => {
         const world = new VirtualWorld();
         const files = new Map(["a", "b", "c"].map((name) => [name, names(old)]));
         let fatal = false;
@@ -157,8 +157,8 @@ describe("a change of the keys", () => {
       });
 });
 
-describe("answers about keys", () => {
-  it("come through others when the direct way loses them, if that is asked for", async () => {
+describe("keyring query responses", () => {
+  it("a keyring query with relayFactor gets a response through other members when the direct one is lost", async () => {
     const world = new VirtualWorld();
     let lossy = false;
     const deaf: Datagrams = {
@@ -185,11 +185,11 @@ describe("answers about keys", () => {
 describe("enabling encryption member by member", () => {
   const phases = {
     "without a key": {},
-    "with a key, sending and taking plain text": { keyring: [old], verifyIncoming: false, verifyOutgoing: false },
-    "with a key, sending sealed, taking plain text": { keyring: [old], verifyIncoming: false, verifyOutgoing: true },
-    "with a key, refusing plain text": { keyring: [old], verifyIncoming: true, verifyOutgoing: true },
+    "with a key but no verify flags": { keyring: [old], verifyIncoming: false, verifyOutgoing: false },
+    "with a key and verify_outgoing": { keyring: [old], verifyIncoming: false, verifyOutgoing: true },
+    "with a key and both verify flags": { keyring: [old], verifyIncoming: true, verifyOutgoing: true },
     "with another key": { keyring: [fresh], verifyIncoming: true, verifyOutgoing: true },
-    "with another key, taking plain text": { keyring: [fresh], verifyIncoming: false, verifyOutgoing: true },
+    "with another key, accepting plaintext": { keyring: [fresh], verifyIncoming: false, verifyOutgoing: true },
   } as const;
   type Phase = keyof typeof phases;
   const all = Object.keys(phases) as Phase[];
@@ -213,7 +213,7 @@ describe("enabling encryption member by member", () => {
     for (const [right, other] of all.slice(left).entries()) {
       const pair = [left, left + right].join();
       const understand = understanding.has(pair);
-      it(`${one}, and ${other}: ${understand ? "a pool" : "no pool"}`, async () => {
+      it(`gossip ${understand ? "works" : "fails"} between a member ${one} and one ${other}`, async () => {
         const world = new VirtualWorld();
         const begin = (name: string, phase: Phase) => {
           const options: { keyring?: readonly Uint8Array[]; verifyIncoming?: boolean; verifyOutgoing?: boolean } = phases[phase];
@@ -239,7 +239,7 @@ describe("enabling encryption member by member", () => {
       });
     }
 
-  it("refusals say who came with what", async () => {
+  it("a gossip join with a missing or wrong key fails, and is logged with the reason and source address", async () => {
     const world = new VirtualWorld();
     const sealed = await started(world, "a", { keyring: new Keyring([old]) });
     const plain = await started(world, "b", {});
@@ -261,7 +261,7 @@ describe("enabling encryption member by member", () => {
     ]);
   });
 
-  it("refusals that come fast are told once a second, the last for all", async () => {
+  it("gossip encryption errors are logged at most once a second, with a count of the suppressed ones", async () => {
     const world = new VirtualWorld();
     const sealed = await started(world, "a", { keyring: new Keyring([old]) });
     const plain = await started(world, "b", {});
@@ -276,8 +276,8 @@ describe("enabling encryption member by member", () => {
   });
 });
 
-describe("recorded gossip played again", () => {
-  it("changes nothing, not even for a member that restarted since: no event, query, leave or change of keys happens twice", async () => {
+describe("replayed gossip", () => {
+  it("replayed gossip packets repeat no event, query, leave or key change, even at a restarted member", async () => {
     const world = new VirtualWorld();
     const random = createRandom(seedOf("replay"));
     const recorded: { readonly to: Address; readonly payload: Uint8Array }[] = [];

@@ -103,9 +103,10 @@ async function received(bytes: Bytes): Promise<StreamMessage | undefined> {
 }
 
 describe("hostile gossip", () => {
-  it("there are real packets and streams to spoil", () => assert.ok(packets.length > 50 && streams.length > 20));
+  it("the gossip fuzz corpus has more than 50 recorded packets and 20 streams", () =>
+    assert.ok(packets.length > 50 && streams.length > 20));
 
-  it("every decoder answers random bytes with a value or with Malformed", () => {
+  it("the SWIM and Serf decoders throw only Malformed on random bytes", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 400 }), fc.nat(15), (noise, type) => {
         const bytes = Uint8Array.of(type, ...noise);
@@ -117,7 +118,7 @@ describe("hostile gossip", () => {
     );
   });
 
-  it("a decoded value holds no more values and bytes than came in", () => {
+  it("msgpack decoding of fuzzed gossip yields no more values or bytes than the input's length", () => {
     fc.assert(
       fc.property(fc.oneof(fc.uint8Array({ maxLength: 400 }), mutilated(packets)), (bytes) => {
         const value = onlyMalformed(() => decode(bytes));
@@ -129,7 +130,7 @@ describe("hostile gossip", () => {
     );
   });
 
-  it("lengths that promise what does not come are refused at once, in each form that has one", () => {
+  it("msgpack decode rejects lengths beyond the input and excessive nesting", () => {
     const huge = [0xff, 0xff, 0xff, 0xff];
     for (const head of [0xc6, 0xdb, 0xdd, 0xdf]) assert.throws(() => decode(Uint8Array.of(head, ...huge)), Malformed);
     for (const head of [0xc5, 0xda, 0xdc, 0xde]) assert.throws(() => decode(Uint8Array.of(head, 0xff, 0xff)), Malformed);
@@ -137,7 +138,7 @@ describe("hostile gossip", () => {
     assert.throws(() => decode(new Uint8Array(100_000).fill(0x91)), Malformed);
   });
 
-  it("a packet unpacks to a bounded number of messages, however its layers multiply", () => {
+  it("openPacket returns at most 1,024 messages for a mutated gossip packet", () => {
     fc.assert(
       fc.property(mutilated(packets), (packet) => {
         const { messages, problems } = openPacket(packet, options);
@@ -147,7 +148,7 @@ describe("hostile gossip", () => {
     );
   });
 
-  it("a machine that is fed spoiled packets throws nothing, keeps its own name, and knows no more than it has room for", () => {
+  it("SerfMachine never throws, stays alive and keeps its size limits on mutated packets", () => {
     const victim = machine();
     victim.step(0, { kind: "start" });
     let now = 0;
@@ -171,7 +172,7 @@ describe("hostile gossip", () => {
     assert.ok(intent <= 4096 && event <= 4096 && query <= 4096);
   });
 
-  it("a machine that is fed spoiled states throws nothing", async () => {
+  it("SerfMachine never throws and stays alive on mutated push/pull states", async () => {
     const victim = machine();
     victim.step(0, { kind: "start" });
     await fc.assert(

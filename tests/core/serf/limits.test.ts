@@ -73,8 +73,8 @@ const aliveOf = (node: string, lastByte: number, incarnation = 1): Alive => ({
   version: consulVersion,
 });
 
-describe("one datagram", () => {
-  it("has at most eight of its pings answered: it must not become a thousand packets to whomever it names", () => {
+describe("limits on one gossip packet", () => {
+  it("openPacket accepts at most eight pings per gossip packet, to prevent amplification", () => {
     const ping = (sequence: number): Bytes => encodeMessage({ kind: "ping", sequence, node: "", origin: undefined });
     const parts = Array.from({ length: 200 }, (_, at) => ping(at));
     const packet = packPacket(parts, { checksum: false, compress: true, sealer: plain });
@@ -83,7 +83,7 @@ describe("one datagram", () => {
     assert.deepEqual(problems, ["it holds more than 8 pings"]);
   });
 
-  it("may hold any number of other messages beside its ping", () => {
+  it("openPacket accepts 100 other gossip messages beside a ping", () => {
     const parts = Array.from({ length: 100 }, (_, at) => encodeMessage(aliveOf(`n${at}`, at)));
     const ping = encodeMessage({ kind: "ping", sequence: 1, node: "", origin: undefined });
     const packet = packPacket([ping, ...parts], { checksum: true, compress: true, sealer: plain });
@@ -92,8 +92,8 @@ describe("one datagram", () => {
   });
 });
 
-describe("a claimed state", () => {
-  it("that promises millions of members is given up after twenty megabytes, whatever fills them", async () => {
+describe("limits on push/pull state", () => {
+  it("gossip readStream rejects a push/pull state that claims millions of members after 20 MiB", async () => {
     const claim = encode({
       Addr: Uint8Array.of(10, 0, 0, 9),
       Name: "x",
@@ -117,7 +117,7 @@ describe("a claimed state", () => {
     assert.ok(given < 21 * 1024 * 1024, `${given}`);
   });
 
-  it("is read without the names that nobody can have, however long they are", () => {
+  it("Serf decodeState drops overlong member names", () => {
     const long = "x".repeat(5000);
     const state = decodeState(
       encodeState({
@@ -136,10 +136,10 @@ describe("a claimed state", () => {
   });
 });
 
-describe("Lamport clocks that somebody moved far ahead", () => {
+describe("forged Lamport times", () => {
   const farthest = lamportMax + 2 ** 20;
 
-  it("go on from there, in steps that no message can make large", () => {
+  it("LamportClock.witness advances only by a bounded step for a time beyond lamportMax", () => {
     const clock = new LamportClock();
     assert.equal(clock.witness(Number.MAX_SAFE_INTEGER), false);
     assert.equal(clock.time, farthest + 1);
@@ -149,7 +149,7 @@ describe("Lamport clocks that somebody moved far ahead", () => {
     assert.equal(clock.witness(clock.time), true);
   });
 
-  it("one forged message of each kind takes nothing from a pool: events, goodbyes in others' names, key changes", () => {
+  it("Serf user events and force-leave keep working after forged messages with huge Lamport times", () => {
     for (const time of [lamportMax, farthest, Number.MAX_SAFE_INTEGER]) {
       const [victim, other] = [machine("a", 1), machine("b", 2)];
       const payload = utf8("x");
@@ -187,7 +187,7 @@ describe("Lamport clocks that somebody moved far ahead", () => {
 });
 
 describe("user events", () => {
-  it("larger than Serf lets anybody send are neither told nor remembered", () => {
+  it("Serf's EventRing rejects a user event larger than 9 KiB", () => {
     const ring = new EventRing();
     const event = (length: number) => ({
       kind: "userEvent" as const,
@@ -200,7 +200,7 @@ describe("user events", () => {
     assert.equal(ring.admit(event(9 * 1024), 6), true);
   });
 
-  it("in masses push out the oldest, which are never told again; the state of a member stays small enough to be sent", () => {
+  it("Serf delivers no duplicates and keeps its push/pull state bounded under a flood of user events", () => {
     const victim = machine();
     const event = (time: number) => ({
       kind: "userEvent" as const,
@@ -219,8 +219,8 @@ describe("user events", () => {
   });
 });
 
-describe("answers to a question", () => {
-  it("in names that nobody has are believed up to a bound that follows the pool", () => {
+describe("Serf query responses", () => {
+  it("Serf limits the query responses that it accepts from unknown member names", () => {
     const asker = machine();
     asker.step(0, { kind: "query", token: 1, name: "who", payload: undefined });
     const asked = gossipOf(asker)
@@ -234,7 +234,7 @@ describe("answers to a question", () => {
     assert.equal(eventsOf(asker, "answer").length, 64 + 2);
   });
 
-  it("that are larger than an answer may be are not passed on for others", () => {
+  it("Serf does not relay a query response larger than 1,024 bytes", () => {
     const helper = machine();
     const relay = (length: number) =>
       tellSerf(helper, { kind: "relay", address: Uint8Array.of(10, 0, 0, 7), port: 1, node: "x", inner: new Uint8Array(length) });
@@ -248,7 +248,7 @@ describe("answers to a question", () => {
 describe("incarnations near the end of their 32 bits", () => {
   const last = 0xffff0000;
 
-  it("an accusation of the highest that is believed can still be refuted, and that is believed", () => {
+  it("a SWIM member can refute a suspicion at the highest accepted incarnation", () => {
     const accused = machine("b", 2);
     const observer = machine();
     emit(observer, aliveOf("b", 2));
@@ -265,7 +265,7 @@ describe("incarnations near the end of their 32 bits", () => {
     }
   });
 
-  it("a claim beyond it is not believed of anybody who does not stand there, nor an accusation", () => {
+  it("SWIM ignores alive, suspect and dead messages that jump beyond the incarnation limit", () => {
     const observer = machine();
     emit(observer, aliveOf("b", 2));
     emit(observer, aliveOf("b", 2, 0xffffffff));
@@ -276,7 +276,7 @@ describe("incarnations near the end of their 32 bits", () => {
     assert.equal(observer.swim.member("c"), undefined);
   });
 
-  it("told to the accused alone it costs him nothing: all believe his answer, new members and his next run, too", () => {
+  it("a SWIM member can still refute and rejoin after it alone received a forged near-maximum incarnation", () => {
     for (const forged of [
       { kind: "suspect" as const, node: "b", incarnation: last, from: "evil" },
       { kind: "dead" as const, node: "b", incarnation: last + 256, from: "evil" },
@@ -307,7 +307,7 @@ describe("incarnations near the end of their 32 bits", () => {
     }
   });
 
-  it("who stands there is found dead as anybody is", () => {
+  it("SWIM accepts a dead message for a member at a near-maximum incarnation", () => {
     const observer = machine();
     emit(observer, aliveOf("b", 2, last));
     emit(observer, aliveOf("b", 2, last + 5));
@@ -316,8 +316,8 @@ describe("incarnations near the end of their 32 bits", () => {
   });
 });
 
-describe("packets from oneself, as a mirror or a forger sends them", () => {
-  it("change nothing about oneself, and do not confirm one's own accusations", () => {
+describe("reflected gossip packets", () => {
+  it("a SWIM member stays alive and confirms no suspicion of its own when its packets are reflected", () => {
     const self = machine();
     const own = { host: "10.0.0.1", port: 7946 };
     emit(self, aliveOf("b", 2));
@@ -337,8 +337,8 @@ describe("packets from oneself, as a mirror or a forger sends them", () => {
   });
 });
 
-describe("addresses", () => {
-  it("of a link (IPv6 with a zone) are answered as they came, unless the ping names where to", () => {
+describe("gossip addresses", () => {
+  it("SWIM sends an ack to a link-local sender with its IPv6 zone, unless the ping names a source", () => {
     const self = machine();
     const from = { host: "fe80::1%eth0", port: 7946 };
     self.takePackets(1400);
@@ -351,7 +351,7 @@ describe("addresses", () => {
     );
   });
 
-  it("that two members claim under one name are both named, and the first keeps it", () => {
+  it("SWIM keeps the first address and logs both when two members claim one name", () => {
     const self = machine();
     emit(self, aliveOf("b", 2));
     self.takeEvents();
@@ -362,8 +362,8 @@ describe("addresses", () => {
   });
 });
 
-describe("keys that are rotated", () => {
-  it("open packets from the moment they are installed until they are removed, while others come and go", () => {
+describe("gossip key rotation", () => {
+  it("openPacket decrypts with a gossip key from its installation until its removal", () => {
     const key = (fill: number): Bytes => new Uint8Array(32).fill(fill);
     const sealed = (fill: number): Bytes =>
       packPacket([encodeMessage(aliveOf("b", 2))], {

@@ -50,10 +50,10 @@ describe("unauthenticated callers at the gossip port", () => {
   /** The head of an encrypted message of 20 MB, and all of it but the end. */
   const unfinished = concat([Uint8Array.of(10, 1, 0x40, 0, 0), new Uint8Array(16 * 1024 * 1024 - 5)]);
   for (const [what, count, sent] of [
-    ["places", 300, emptyBytes],
+    ["connection slots", 300, emptyBytes],
     ["memory", 8, unfinished],
   ] as const)
-    it(`do not take the ${what} that a join needs`, async () => {
+    it(`unauthenticated connections to the gossip port cannot exhaust the ${what} that a join needs`, async () => {
       const world = new VirtualWorld();
       const keyed = () => ({ keyring: new Keyring([new Uint8Array(16)]) });
       await agent(world, "a", "10.0.0.1", keyed());
@@ -69,7 +69,7 @@ describe("unauthenticated callers at the gossip port", () => {
 });
 
 describe("a gossip pool", () => {
-  it("is a pool of one after it started, and says who it is", async () => {
+  it("a new gossip pool has only its own member, and reports it in self(), stats() and a join event", async () => {
     const world = new VirtualWorld();
     const { pool, events, log } = await agent(world, "a", "10.0.0.1");
     assert.deepEqual(pool.self(), {
@@ -107,7 +107,7 @@ describe("a gossip pool", () => {
     await pool.stop();
   });
 
-  it("joins by address with and without port, and both sides know at once", async () => {
+  it("Pool.join accepts an address with or without a port, and both members see each other at once", async () => {
     const world = new VirtualWorld();
     const first = await agent(world, "a", "10.0.0.1");
     const second = await agent(world, "b", "10.0.0.2");
@@ -119,7 +119,7 @@ describe("a gossip pool", () => {
     assert.equal(second.pool.members().length, 3);
   });
 
-  it("joins all that a name stands for, and counts each", async () => {
+  it("Pool.join contacts every address of a host name and counts each success", async () => {
     const world = new VirtualWorld();
     const names: Readonly<Record<string, readonly string[]>> = { "servers.test": ["10.0.0.1", "10.0.0.2", "10.0.0.9"] };
     const resolve = async (name: string): Promise<readonly string[]> => {
@@ -145,7 +145,7 @@ describe("a gossip pool", () => {
     await assert.rejects(world.settle(pool.join(["/10.0.0.1"])), /Failed to resolve \/10\.0\.0\.1: empty node name provided/);
   });
 
-  it("joining nobody is refused in Consul's words, one line per address", async () => {
+  it("Pool.join fails with Consul's message, one line per address, when none is reachable", async () => {
     const world = new VirtualWorld();
     const { pool } = await agent(world, "a", "10.0.0.1");
     await assert.rejects(world.settle(pool.join(["10.0.0.8:1"])), {
@@ -159,7 +159,7 @@ describe("a gossip pool", () => {
     assert.equal(await pool.join([]), 0);
   });
 
-  it("a crash is failed, a graceful leave is left, each told once and in order", async () => {
+  it("a gossip pool emits one failed event for a crash and one leave event for a graceful leave", async () => {
     const world = new VirtualWorld();
     const a = await agent(world, "a", "10.0.0.1");
     const b = await agent(world, "b", "10.0.0.2");
@@ -178,7 +178,7 @@ describe("a gossip pool", () => {
     assert.deepEqual(told, ["join a", "join b", "join c", "failed b", "leave c"]);
   });
 
-  it("tells on what evidence a member was declared failed, in wall time", async () => {
+  it("Pool.evidence reports why a member was declared failed, with wall clock times", async () => {
     const world = new VirtualWorld();
     const agents = [];
     for (const [name, host] of [
@@ -206,7 +206,7 @@ describe("a gossip pool", () => {
     assert.ok(probe?.kind === "probe" && probe.helpers.length === 1 && probe.stream !== "unasked", JSON.stringify(probes));
   });
 
-  it("counts what it does while it does not trust itself: longer probes, the dead without confirmation, their return", async () => {
+  it("an isolated gossip member counts degraded probes, degraded timeouts and flaps in its metrics", async () => {
     const world = new VirtualWorld();
     const metrics = new CountedMetrics();
     const cut = await agent(world, "a", "10.0.0.1", { metrics });
@@ -233,7 +233,7 @@ describe("a gossip pool", () => {
     assert.equal(counted()[2], back);
   });
 
-  it("of a process that was paused tells the length, and accuses nobody for it", async () => {
+  it("a paused gossip member records and logs the pause, and suspects no other member because of it", async () => {
     const world = new VirtualWorld();
     let stalledUntil = 0;
     // Timers fire when the process runs again.
@@ -268,7 +268,7 @@ describe("a gossip pool", () => {
     await b.pool.stop();
   });
 
-  it("lives at IPv6 addresses, and is joined by them with and without brackets", async () => {
+  it("a gossip pool works over IPv6 and joins addresses with or without brackets", async () => {
     const world = new VirtualWorld();
     const a = await agent(world, "a", "fd00::1");
     const b = await agent(world, "b", "fd00::2", { advertise: "fd00:0:0::2" });
@@ -285,7 +285,7 @@ describe("a gossip pool", () => {
     for (const { pool } of [a, b, c]) await pool.stop();
   });
 
-  it("leaving takes its propagation delay when there are others, and no time alone", async () => {
+  it("Pool.leave waits for the propagation delay only if there are other members", async () => {
     const world = new VirtualWorld();
     const a = await agent(world, "a", "10.0.0.1");
     const b = await agent(world, "b", "10.0.0.2");
@@ -300,7 +300,7 @@ describe("a gossip pool", () => {
     await a.pool.stop();
   });
 
-  it("joins nobody after its leave", async () => {
+  it("Pool.join is rejected during and after Pool.leave", async () => {
     const world = new VirtualWorld();
     await agent(world, "a", "10.0.0.1");
     const { pool } = await agent(world, "b", "10.0.0.2");
@@ -311,7 +311,7 @@ describe("a gossip pool", () => {
     await assert.rejects(pool.join(["10.0.0.1"]), { message: "Serf can't Join after Leave or Shutdown" });
   });
 
-  it("members that leave together remember each other", async () => {
+  it("gossip members that leave together rejoin each other from their snapshots with rejoinAfterLeave", async () => {
     const world = new VirtualWorld();
     const held = new Map<string, Bytes>();
     const files = (name: string): FileStore => ({
@@ -336,7 +336,7 @@ describe("a gossip pool", () => {
     assert.deepEqual([status(again.pool, "b"), status(other.pool, "a")], ["alive", "alive"]);
   });
 
-  it("user events reach everyone; one too long is refused", async () => {
+  it("Pool.userEvent delivers an event to another member and rejects an oversized one", async () => {
     const world = new VirtualWorld();
     const a = await agent(world, "a", "10.0.0.1");
     const b = await agent(world, "b", "10.0.0.2");
@@ -348,7 +348,7 @@ describe("a gossip pool", () => {
     await assert.rejects(a.pool.userEvent("deploy", new Uint8Array(600), false), { code: "too-large" });
   });
 
-  it("whom the agent refuses does not get in, by joining or by announcing itself", async () => {
+  it("a gossip pool keeps out a member that its merge check rejects, whichever side joins", async () => {
     const world = new VirtualWorld();
     const refuse: NonNullable<PoolOptions["serf"]>["refuse"] = (members) => {
       const stranger = members.find((member) => member.tags["dc"] !== "dc1");
@@ -365,7 +365,7 @@ describe("a gossip pool", () => {
     );
   });
 
-  it("members with the same key talk, one with another key hears nothing", async () => {
+  it("an encrypted gossip pool admits a member with the same key and rejects one with another key", async () => {
     const world = new VirtualWorld();
     const ring = (fill: number) => ({ keyring: new Keyring([new Uint8Array(32).fill(fill)]) });
     const a = await agent(world, "a", "10.0.0.1", ring(1));
@@ -378,13 +378,13 @@ describe("a gossip pool", () => {
     assert.equal(a.pool.stats()["encrypted"], "true");
   });
 
-  it("tags beyond what others accept are refused before anything starts", async () => {
+  it("a gossip pool rejects oversized tags before it binds its port", async () => {
     const world = new VirtualWorld();
     await assert.rejects(agent(world, "a", "10.0.0.1", { tags: { long: "x".repeat(600) } }), { code: "config-invalid" });
     await agent(world, "a", "10.0.0.1");
   });
 
-  it("a taken port is refused; port 0 finds one that is free for datagrams and streams", async () => {
+  it("a gossip pool rejects a port in use and picks a free one for port 0", async () => {
     const world = new VirtualWorld();
     const a = await agent(world, "a", "10.0.0.1");
     await assert.rejects(agent(world, "b", "10.0.0.1"), { code: "address-in-use" });
@@ -392,7 +392,7 @@ describe("a gossip pool", () => {
     assert.ok(c.port !== a.port && c.pool.self().port === c.port);
   });
 
-  it("an exchange that stalls is cut off after its time, and the port goes on serving", async () => {
+  it("a gossip pool closes a silent TCP connection at its timeout and keeps serving", async () => {
     const world = new VirtualWorld();
     const a = await agent(world, "a", "10.0.0.1");
     const silent = await world.settle(world.streams("10.0.0.7").connect({ host: "10.0.0.1", port: 8301 }, { timeout: 1000 }));
@@ -402,7 +402,7 @@ describe("a gossip pool", () => {
     assert.ok(a.log.some((line) => line.includes("i/o timeout")));
   });
 
-  it("connections whose other side never ends them are no more than 64 of one machine, and end after their time", async () => {
+  it("a gossip pool allows 64 open connections per host and frees them at their timeout", async () => {
     const world = new VirtualWorld();
     await agent(world, "a", "10.0.0.1");
     const ping = encodeMessage({ kind: "ping", sequence: 1, node: "a", origin: undefined });
@@ -423,7 +423,7 @@ describe("a gossip pool", () => {
     assert.equal(refused, 76);
   });
 
-  it("an address that cannot be one is refused in memberlist's words", async () => {
+  it("Pool.join rejects an empty host or an invalid port with memberlist's messages", async () => {
     const world = new VirtualWorld();
     const { pool } = await agent(world, "a", "10.0.0.1");
     for (const [address, reason] of [
@@ -439,7 +439,7 @@ describe("a gossip pool", () => {
       });
   });
 
-  it("addresses to join are read as memberlist reads them", () => {
+  it("parseJoinAddress handles default ports, node name prefixes and IPv6 as memberlist does", () => {
     const read = (address: string) => Object.values(parseJoinAddress(address, 8301)).join(" ");
     assert.equal(read("10.0.0.1"), "10.0.0.1 8301");
     assert.equal(read("consul.local:99"), "consul.local 99");

@@ -71,7 +71,7 @@ async function agents(count: number, keys: (number: number) => readonly Uint8Arr
 }
 
 describe("queries", () => {
-  it("reach everyone, who may leave them to others", async () => {
+  it("a Serf query reaches every member once and returns no responses if none responds", async () => {
     const { world, all } = await agents(4, () => []);
     const [first] = all as [(typeof all)[0]];
     const answers = await world.settle(first.pool.query("load", utf8("now")));
@@ -80,14 +80,14 @@ describe("queries", () => {
       assert.equal(events.filter((event) => event.kind === "query" && event.name === "load").length, 1);
   });
 
-  it("one that is too large is answered by nobody, at once", async () => {
+  it("an oversized Serf query returns at once with no responses", async () => {
     const { world, all } = await agents(1, () => []);
     const before = world.now;
     assert.deepEqual(await world.settle((all[0] as (typeof all)[0]).pool.query("load", new Uint8Array(2000))), []);
     assert.equal(world.now, before);
   });
 
-  it("are admitted once, and old ones not at all", () => {
+  it("Serf's QueryRing admits a query once and rejects one that is too old", () => {
     const ring = new QueryRing();
     assert.equal(ring.admit(question, 6), true);
     assert.equal(ring.admit(question, 6), false);
@@ -95,7 +95,7 @@ describe("queries", () => {
     assert.equal(ring.admit({ ...question, id: 3 }, 1000), false);
   });
 
-  it("of times whose place a later one took are not admitted again: nobody remembers whether they were seen", () => {
+  it("Serf's QueryRing does not readmit a query whose slot a later Lamport time has taken", () => {
     const ring = new QueryRing();
     assert.equal(ring.admit(question, 517), true);
     assert.equal(ring.admit({ ...question, time: 517 }, 517), true);
@@ -103,7 +103,7 @@ describe("queries", () => {
     assert.equal(ring.admit({ ...question, time: 517 }, 517), false);
   });
 
-  it("of an earlier run are not answered again: a change of keys that still goes round must not be made twice", () => {
+  it("a restarted Serf member ignores key change queries up to its saved query clock", () => {
     const resume = { clock: 9, eventClock: 9, queryClock: 9 };
     const machine = new SerfMachine({
       random: createRandom(seedOf("resumed")),
@@ -126,7 +126,7 @@ describe("queries", () => {
     assert.deepEqual([receive(8), receive(9), receive(10)], [0, 0, 1]);
   });
 
-  it("take one acknowledgement and one answer of each member, until their time is up", () => {
+  it("Serf's QueryRing accepts one ack and one response per member until the deadline", () => {
     const ring = new QueryRing();
     ring.asked(question, 100);
     const answer = { kind: "queryResponse", time: 5, id: 1, from: "b", flags: 0, payload: undefined } as const;
@@ -137,7 +137,7 @@ describe("queries", () => {
     assert.equal(ring.answered({ ...answer, from: "c" }, 9), undefined);
   });
 
-  it("filters: by name, by tag with Go's expressions; what is not understood does not pass", () => {
+  it("Serf query filters match by node name or tag regexp, and never pass if invalid or unknown", () => {
     const passes = (filters: Query["filters"], tags = { role: "db" }) => passesFilters({ ...question, filters }, "a", tags);
     assert.equal(passes(undefined), true);
     assert.equal(passes([{ kind: "nodes", nodes: ["b", "a"] }]), true);
@@ -152,7 +152,7 @@ describe("queries", () => {
 });
 
 describe("the keys of a pool", () => {
-  it("rotate while everyone goes on talking", async () => {
+  it("Pool.keys rotates the gossip key on all members while they stay alive", async () => {
     const { world, all } = await agents(3, () => [key(1)]);
     const [first] = all as [(typeof all)[0]];
     const { pool } = first;
@@ -170,7 +170,7 @@ describe("the keys of a pool", () => {
     }
   });
 
-  it("what members refuse is told with their names", async () => {
+  it("Pool.keys reports each member's error under its name", async () => {
     const { world, all } = await agents(2, () => [key(1)]);
     const failure = await world.settle(
       (all[0] as (typeof all)[0]).pool.keys("use", key(7)).then(
@@ -185,7 +185,7 @@ describe("the keys of a pool", () => {
     });
   });
 
-  it("without encryption there is nothing to change, in Serf's words", async () => {
+  it("keyring queries fail with Serf's messages when encryption is not enabled", async () => {
     const { world, all } = await agents(1, () => []);
     const failure = await world.settle(
       (all[0] as (typeof all)[0]).pool.keys("list").then(
@@ -198,7 +198,7 @@ describe("the keys of a pool", () => {
     assert.equal(response.message, "No keyring to modify (encryption not enabled)");
   });
 
-  it("answers are the recorded ones to the last byte", () => {
+  it("encodeKeyResponse reproduces recorded Serf key list responses byte for byte", () => {
     for (const vector of vectors(/08[01]-serf-enc-key-list/)) {
       const sealer = { crypto: platformCrypto, keyring: new Keyring(keysOf(vector)) };
       const [message] = openPacket(bytesOf(vector.hex), { sealer, verifyIncoming: true }).messages;
@@ -214,7 +214,7 @@ describe("the keys of a pool", () => {
     }
   });
 
-  it("a list that does not fit is cut and says so", () => {
+  it("encodeKeyResponse truncates a key list that does not fit and reports the truncation", () => {
     const keys = Array.from({ length: 60 }, (_, fill) => toBase64(key(fill)));
     const fits = (payload: Uint8Array) => payload.length <= 500;
     const encoded = encodeKeyResponse({ result: true, message: "", keys, primaryKey: keys[0] as string }, fits);
@@ -223,7 +223,7 @@ describe("the keys of a pool", () => {
     assert.match(summary.messages["a"] as string, /^truncated key list response, showing first \d+ of 60 keys$/);
   });
 
-  it("broken answers count as errors of their member", () => {
+  it("a malformed keyring query response counts as an error of its member", () => {
     const summary = summarise(
       [
         { from: "a", payload: emptyBytes },

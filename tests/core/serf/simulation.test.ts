@@ -23,7 +23,7 @@ const others = (simulation: PoolSimulation, host: Host) => simulation.hosts.filt
 const last = (simulation: PoolSimulation): Host => simulation.hosts[simulation.hosts.length - 1] as Host;
 
 describe("a pool in virtual time", () => {
-  it("for an hour in a calm network nobody is suspected, and coordinates come to agree with the network", () => {
+  it("Serf suspects no member and its coordinates converge during an hour without faults", () => {
     const simulation = pool(5, "calm");
     simulation.pass(3_600_000);
     for (const host of simulation.hosts) {
@@ -33,7 +33,7 @@ describe("a pool in virtual time", () => {
     }
   });
 
-  it("a crash is known everywhere as failed within the bound, and a restart is alive again", () => {
+  it("Serf marks a crashed member failed everywhere within 25 s, and alive again after its restart", () => {
     for (let seed = 0; seed < 5; seed++) {
       const simulation = pool(8, seed);
       const victim = last(simulation);
@@ -53,7 +53,7 @@ describe("a pool in virtual time", () => {
     }
   });
 
-  it("a member that leaves is known everywhere as left and never reported failed", () => {
+  it("Serf marks a leaving member as left everywhere and never as failed", () => {
     for (let seed = 0; seed < 5; seed++) {
       const simulation = pool(8, seed, { ...calm, lossPerMille: 50 });
       const leaver = last(simulation);
@@ -73,7 +73,7 @@ describe("a pool in virtual time", () => {
     }
   });
 
-  it("a member that is only cut off is failed, and alive again once it is reachable, without joining again", () => {
+  it("Serf marks a partitioned member failed and reconnects to it without an explicit join", () => {
     const simulation = pool(6, "cut");
     const victim = last(simulation);
     victim.cut = true;
@@ -85,7 +85,7 @@ describe("a pool in virtual time", () => {
     assert.ok(simulation.pass(900_000, () => simulation.agreed()));
   });
 
-  it("a pause of two seconds costs nobody's membership", () => {
+  it("Serf marks no member failed for a pause of two seconds", () => {
     const simulation = pool(6, "pause");
     for (let round = 0; round < 20; round++) {
       const sleeper = simulation.hosts[round % 6] as Host;
@@ -95,13 +95,13 @@ describe("a pool in virtual time", () => {
     for (const host of simulation.hosts) for (const { event } of host.events) assert.equal(event.kind, "join");
   });
 
-  it("with a tenth of all packets lost and a tenth duplicated nobody is declared failed for ten minutes", () => {
+  it("Serf marks no member failed in ten minutes of 10% packet loss and duplication", () => {
     const simulation = pool(10, "loss", { lossPerMille: 100, duplicatesPerMille: 100, delayMin: 1, delayMax: 80 });
     simulation.pass(600_000);
     for (const host of simulation.hosts) for (const { event } of host.events) assert.notEqual(event.kind, "failed");
   });
 
-  it("every event reaches everyone exactly once, whatever the network loses and doubles", () => {
+  it("Serf delivers each user event to every member exactly once despite loss and duplication", () => {
     const simulation = pool(12, "events", { lossPerMille: 100, duplicatesPerMille: 200, delayMin: 1, delayMax: 50 });
     const random = createRandom(seedOf("events"));
     const fired = new Set<string>();
@@ -120,7 +120,7 @@ describe("a pool in virtual time", () => {
     }
   });
 
-  it("tags that change are known everywhere, and only as an update", () => {
+  it("Serf propagates a tag change to every member as one update event", () => {
     const simulation = pool(5, "tags");
     const host = simulation.hosts[2] as Host;
     simulation.feed(host, { kind: "tags", tags: { role: "node", version: "2" } });
@@ -131,7 +131,7 @@ describe("a pool in virtual time", () => {
     }
   });
 
-  it("force-leave makes a failed member left everywhere; prune forgets it", () => {
+  it("Serf force-leave marks a failed member as left everywhere, and prune removes it", () => {
     const simulation = pool(5, "force");
     const [first] = simulation.hosts as [Host];
     const victim = last(simulation);
@@ -147,7 +147,7 @@ describe("a pool in virtual time", () => {
     );
   });
 
-  it("force-leave of a member that is alive is refuted", () => {
+  it("a live Serf member refutes a force-leave", () => {
     const simulation = pool(4, "refute");
     simulation.feed(simulation.hosts[0] as Host, { kind: "forceLeave", node: "n4", prune: false });
     simulation.pass(5000);
@@ -155,7 +155,7 @@ describe("a pool in virtual time", () => {
     for (const host of simulation.hosts) assert.deepEqual(kinds(host, "n4"), ["join"]);
   });
 
-  it("the failed are forgotten after 72 hours, those who left after 24", () => {
+  it("Serf reaps failed members after 72 hours and left members after 24", () => {
     const simulation = pool(3, "reap");
     const [, second, third] = simulation.hosts as [Host, Host, Host];
     simulation.feed(third, { kind: "leaveIntent" });
@@ -173,7 +173,7 @@ describe("a pool in virtual time", () => {
     assert.deepEqual([status("n2"), status("n3")], [undefined, undefined]);
   });
 
-  it("swarm: whatever crashes, pauses and partitions did, a healed pool agrees", () => {
+  it("Serf membership converges after random crashes, pauses and partitions end", () => {
     for (let seed = 0; seed < 12; seed++) {
       const random = createRandom(seedOf(`swarm ${seed}`));
       const size = 3 + below(random, 6);

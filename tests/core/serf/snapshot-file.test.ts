@@ -64,8 +64,8 @@ class Place {
 
 const alive = (...names: readonly string[]) => new Map(names.map((one) => [one, { host: "10.0.0.1", port: 8301 }]));
 
-describe("the file of a snapshot", () => {
-  it("is made at first, and then added to", async () => {
+describe("the Serf snapshot file", () => {
+  it("the Serf snapshot file is created once and then only has changes appended", async () => {
     const place = new Place();
     await place.open();
     assert.deepEqual(await place.become({ alive: alive("a"), clock: 1 }), ["put"]);
@@ -79,7 +79,7 @@ describe("the file of a snapshot", () => {
     assert.deepEqual(parseSnapshot(place.text, options), place.content);
   });
 
-  it("is written at most twice a second, however much changes", async () => {
+  it("the Serf snapshot file is written at most twice a second", async () => {
     const place = new Place();
     await place.open();
     await place.become({ clock: 1 });
@@ -89,7 +89,7 @@ describe("the file of a snapshot", () => {
     assert.ok(place.text.split("\n").length <= 4 + 3, place.text);
   });
 
-  it("is gone on with by the next run, which adds what differs", async () => {
+  it("the Serf snapshot file gets only the differences appended after a restart", async () => {
     const place = new Place();
     place.held = utf8("alive: a 10.0.0.1:8301\nalive: gone 10.0.0.9:8301\nclock: 3\nevent-clock: 2\nquery-clock: 0\n");
     await place.open();
@@ -98,7 +98,7 @@ describe("the file of a snapshot", () => {
     ]);
   });
 
-  it("of which a part of the last line is missing is rewritten", async () => {
+  it("the Serf snapshot file is rewritten if its last line is incomplete", async () => {
     const place = new Place();
     place.held = utf8("alive: a 10.0.0.1:8301\nalive: b 10.0.0.2:83");
     await place.open();
@@ -106,7 +106,7 @@ describe("the file of a snapshot", () => {
     assert.equal(place.text, "alive: a 10.0.0.1:8301\nclock: 0\nevent-clock: 0\nquery-clock: 0\n");
   });
 
-  it("is rewritten when it has grown beyond its bound, which grows with the members", async () => {
+  it("the Serf snapshot file is compacted at a size limit that grows with the member count", async () => {
     const place = new Place();
     await place.open();
     let largest = 0;
@@ -126,7 +126,7 @@ describe("the file of a snapshot", () => {
     assert.ok(place.text.length > 2 * 128 * 1024 && place.text.length <= 2000 * 256, `${place.text.length} bytes`);
   });
 
-  it("stores a leave durably, and what the end still finds", async () => {
+  it("the Serf snapshot file is fsynced on leave and on close", async () => {
     const place = new Place();
     await place.open();
     await place.become({ alive: alive("a"), clock: 1 });
@@ -143,7 +143,7 @@ describe("the file of a snapshot", () => {
     assert.deepEqual(other.calls, ['append "" sync']);
   });
 
-  it("after a leave a later run counts", async () => {
+  it("the Serf snapshot file records members again after a restart that follows a leave", async () => {
     const place = new Place();
     place.held = utf8("alive: a 10.0.0.1:8301\nclock: 3\nleave\n");
     await place.open();
@@ -151,7 +151,7 @@ describe("the file of a snapshot", () => {
     assert.deepEqual(parseSnapshot(place.text, options), { ...emptySnapshot, alive: alive("b"), clock: 9 });
   });
 
-  it("on a full disk is left alone for half a minute, and then rewritten", async () => {
+  it("the Serf snapshot file recovers from a full disk by retrying compaction every 30 s", async () => {
     const place = new Place();
     await place.open();
     await place.become({ alive: alive("a") });
@@ -174,7 +174,7 @@ describe("the file of a snapshot", () => {
     assert.deepEqual(await place.become({ clock: 5 }), ['append "clock: 5\\n"']);
   });
 
-  it("too large to be one is passed over", async () => {
+  it("the Serf snapshot file is ignored and replaced if it is too large", async () => {
     const place = new Place();
     place.files.get = async () => {
       throw new AgentError("too-large", { message: "Cannot read it" });
@@ -184,14 +184,14 @@ describe("the file of a snapshot", () => {
     assert.deepEqual(await place.become({ clock: 1 }), ["put"]);
   });
 
-  it("does not remember a member whose name would write lines of its own", async () => {
+  it("the Serf snapshot file omits a member whose name is empty or could inject lines", async () => {
     const place = new Place();
     await place.open();
     await place.become({ alive: alive("a", "x\nleave", "y ", "") });
     assert.deepEqual(parseSnapshot(place.text, options).alive, alive("a"));
   });
 
-  it("cut at any byte says what it said at some time before, and loses no earlier line", () => {
+  it("the Serf snapshot file parses up to its last complete line when truncated at any byte", () => {
     const address = fc.record(
       { host: fc.constantFrom("10.0.0.1", "::1"), port: fc.integer({ min: 1, max: 65_535 }) },
       { noNullPrototype: true },

@@ -48,7 +48,7 @@ async function agent(world: VirtualWorld, host: string, files?: FileStore) {
 }
 
 describe("the snapshot of a pool", () => {
-  it("is read line by line as Serf writes it", () => {
+  it("Serf parseSnapshot reads members and clocks from Serf's line format", () => {
     const content = parseSnapshot(written, { rejoinAfterLeave: false });
     assert.deepEqual(
       [...content.alive],
@@ -61,12 +61,12 @@ describe("the snapshot of a pool", () => {
     assert.deepEqual(parseSnapshot(renderSnapshot(content), { rejoinAfterLeave: false }), content);
   });
 
-  it("after a leave nothing counts, unless rejoining was wanted", () => {
+  it("Serf parseSnapshot returns no members after a leave, unless rejoinAfterLeave is set", () => {
     assert.deepEqual(parseSnapshot(`${written}leave\n`, { rejoinAfterLeave: false }).alive.size, 0);
     assert.deepEqual(parseSnapshot(`${written}leave\n`, { rejoinAfterLeave: true }).alive.size, 2);
   });
 
-  it("any text is read, and what cannot be is skipped", () => {
+  it("Serf parseSnapshot skips malformed lines without throwing", () => {
     fc.assert(
       fc.property(
         fc.string(),
@@ -80,7 +80,7 @@ describe("the snapshot of a pool", () => {
     );
   });
 
-  it("a restarted member joins again by itself, and hears no old event again", async () => {
+  it("a restarted Serf member rejoins from its snapshot and replays no old user event", async () => {
     const world = new VirtualWorld();
     const files = memoryFiles();
     const a = await agent(world, "10.0.0.1");
@@ -98,7 +98,7 @@ describe("the snapshot of a pool", () => {
     assert.equal(b.events.filter((event) => event.kind === "user").length, 1);
   });
 
-  it("one that left on purpose stays alone", async () => {
+  it("a Serf member that left gracefully does not rejoin after a restart", async () => {
     const world = new VirtualWorld();
     const files = memoryFiles();
     await agent(world, "10.0.0.1");

@@ -34,10 +34,10 @@ describe("Serf's messages", () => {
     messagesOf(vector).flatMap((message) => (message.kind === "user" ? [{ file: vector.file, payload: message.payload }] : [])),
   );
 
-  it("the recorded messages are all here", () => assert.ok(payloads.length > 30, `${payloads.length}`));
+  it("the gossip test vectors include more than 30 Serf messages", () => assert.ok(payloads.length > 30, `${payloads.length}`));
 
   for (const { file, payload } of payloads) {
-    it(`reads what ${file} carries and writes the same bytes`, () => {
+    it(`the Serf message in ${file} round-trips byte for byte`, () => {
       const message = decodeSerf(payload);
       assert.equal(toHex(encodeSerf(message)), toHex(payload));
       if (message.kind === "relay") assert.equal(toHex(encodeSerf(decodeSerf(message.inner))), toHex(message.inner));
@@ -45,14 +45,14 @@ describe("Serf's messages", () => {
   }
 
   for (const vector of vectors(/-pp-serf-|-consul-(lan|wan|enc)-/).filter(({ transport }) => transport === "tcp")) {
-    it(`reads the state in ${vector.file} and writes the same bytes`, async () => {
+    it(`the Serf push/pull state in ${vector.file} round-trips byte for byte`, async () => {
       const message = await readStream(sourceOf(bytesOf(vector.hex)), optionsFor(vector));
       assert.ok(message?.kind === "pushPull");
       assert.equal(toHex(encodeState(decodeState(message.userState))), toHex(message.userState));
     });
   }
 
-  it("tags are written as Serf writes them, and read back; meta without the mark is the role", () => {
+  it("encodeTags and decodeTags use Serf's format, and meta without the magic byte is read as the role", () => {
     assert.equal(toHex(encodeTags({})), "ff80");
     assert.equal(toHex(encodeTags({ extra: "yes" })), "ff81a56578747261a3796573");
     assert.deepEqual(decodeTags(encodeTags({ role: "db", "": "empty" })), { role: "db", "": "empty" });
@@ -61,7 +61,7 @@ describe("Serf's messages", () => {
     assert.deepEqual(decodeTags(Uint8Array.of(255, 0xc1)), {});
   });
 
-  it("a recorded coordinate reads and writes the same; another version and broken numbers read as none", () => {
+  it("decodeCoordinate round-trips a recorded coordinate and rejects other versions and invalid values", () => {
     const [ack] = messagesOf(vectors(/002-ml-ack-coordinate/)[0] as Vector);
     assert.ok(ack?.kind === "ack" && ack.payload !== undefined);
     const coordinate = decodeCoordinate(ack.payload);
@@ -72,13 +72,13 @@ describe("Serf's messages", () => {
     assert.equal(decodeCoordinate(encodeCoordinate({ ...coordinate, height: Number.NaN })), undefined);
   });
 
-  it("a Lamport time beyond the exact numbers is malformed", () => {
+  it("decodeSerf rejects a Lamport time beyond Number.MAX_SAFE_INTEGER", () => {
     assert.throws(() => decodeSerf(bytesOf("0183a54c54696d65cf7fffffffffffffffa44e6f6465a161a55072756e65c2")), Malformed);
     const last = Number.MAX_SAFE_INTEGER;
     assert.deepEqual(decodeSerf(encodeSerf({ kind: "join", time: last, node: "a" })), { kind: "join", time: last, node: "a" });
   });
 
-  it("random bytes, and recorded messages with bytes changed, are read or malformed", () => {
+  it("the Serf decoders throw only Malformed on random bytes and mutated recordings", () => {
     const attempt = (bytes: Bytes) => {
       for (const read of [decodeSerf, decodeState]) {
         try {

@@ -8,7 +8,7 @@ interface Item {
 }
 
 describe("heap", () => {
-  it("gives items in order, also when some are removed from its middle", () => {
+  it("Heap pops items in order, also after removals from the middle", () => {
     fc.assert(
       fc.property(fc.array(fc.tuple(fc.nat(50), fc.boolean()), { maxLength: 80 }), (given) => {
         const heap = new Heap<Item>((left, right) => left.due < right.due);
@@ -30,7 +30,7 @@ describe("heap", () => {
     );
   });
 
-  it("ignores the removal of an item that it does not hold", () => {
+  it("Heap.remove ignores an item that is not in the heap", () => {
     const heap = new Heap<Item>((left, right) => left.due < right.due);
     const item = { due: 1, heapAt: -1 };
     heap.remove(item);
@@ -40,7 +40,7 @@ describe("heap", () => {
     assert.equal(heap.size, 0);
   });
 
-  it("forgets everything when cleared", () => {
+  it("Heap.clear empties the heap and lets its items be pushed again", () => {
     const heap = new Heap<Item>((left, right) => left.due < right.due);
     const item = { due: 1, heapAt: -1 };
     heap.push(item);

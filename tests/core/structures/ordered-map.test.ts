@@ -7,7 +7,7 @@ import { assert, describe, it } from "../../support/harness.ts";
 const anyKey = fc.string({ unit: fc.constantFrom("a", "b", "/", "é", "\uff5e", "😀"), maxLength: 5 });
 
 describe("ordered map", () => {
-  it("orders keys as their UTF-8 bytes", () => {
+  it("compareAsUtf8 orders strings by their UTF-8 bytes", () => {
     fc.assert(
       fc.property(anyKey, anyKey, (left, right) => {
         assert.equal(Math.sign(compareAsUtf8(left, right)), Math.sign(compareBytes(utf8(left), utf8(right))));
@@ -15,7 +15,7 @@ describe("ordered map", () => {
     );
   });
 
-  it("agrees with a sorted plain map, whatever is set and deleted", () => {
+  it("OrderedMap matches a sorted Map after random sets and deletes", () => {
     fc.assert(
       fc.property(
         fc.array(fc.tuple(anyKey, fc.option(fc.nat(), { nil: undefined })), { maxLength: 60 }),
@@ -47,7 +47,7 @@ describe("ordered map", () => {
     );
   });
 
-  it("deletes all keys with a prefix, and leaves a sound tree and its clones as they were", () => {
+  it("OrderedMap.deletePrefix removes the matching keys, keeps the tree valid and leaves clones unchanged", () => {
     const digits = fc.constantFrom(1, 2, 3, 4, 5);
     fc.assert(
       fc.property(
@@ -79,7 +79,7 @@ describe("ordered map", () => {
     );
   });
 
-  it("leaves a clone as it was when the original changes, and the other way round", () => {
+  it("an OrderedMap and its clone do not see each other's changes", () => {
     const map = new OrderedMap<number>();
     for (let at = 0; at < 500; at++) map.set(`k${at}`, at);
     const clone = map.clone();
@@ -92,7 +92,7 @@ describe("ordered map", () => {
     assert.equal(clone.size, 500);
   });
 
-  it("ends a scan when the visitor says so", () => {
+  it("OrderedMap.scan stops when the visitor returns false", () => {
     const map = new OrderedMap<number>();
     for (const key of ["a", "b", "c"]) map.set(key, 1);
     const seen: string[] = [];

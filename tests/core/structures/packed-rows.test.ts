@@ -19,7 +19,7 @@ const anyAct = fc.tuple(
 ) as fc.Arbitrary<Act>;
 
 describe("packed rows", () => {
-  it("agree with a plain map, whatever is inserted, replaced and removed", () => {
+  it("PackedRows matches a Map after random inserts, replacements and removals", () => {
     fc.assert(
       fc.property(fc.array(anyAct, { maxLength: 200 }), (acts) => {
         const rows = new PackedRows();
@@ -54,7 +54,7 @@ describe("packed rows", () => {
     );
   });
 
-  it("hold no more than half as much again as they need, and a little, however often rows are replaced", () => {
+  it("PackedRows allocates at most 1.5 times its live bytes plus 1 MiB under repeated replacement", () => {
     const rows = new PackedRows();
     const ids: number[] = [];
     for (let at = 0; at < 20_000; at++) ids.push(rows.insert(at, at, 0, filled(100, at)));
@@ -73,7 +73,7 @@ describe("packed rows", () => {
     assert.ok(rows.memory.allocated <= 1024 * 1024);
   });
 
-  it("leave bytes that were handed out as they were", () => {
+  it("PackedRows never overwrites bytes that bytesOf has returned", () => {
     const rows = new PackedRows();
     const kept = rows.insert(0, 0, 0, filled(100, 7));
     const view = rows.bytesOf(kept);
@@ -84,7 +84,7 @@ describe("packed rows", () => {
     assert.deepEqual([...view], [...filled(100, 7)]);
   });
 
-  it("take a row's own bytes for its new ones", () => {
+  it("PackedRows.replace accepts the row's own bytes as the new value", () => {
     const rows = new PackedRows();
     const ids = Array.from({ length: 3000 }, (_, at) => rows.insert(at, at, 0, filled(120, at)));
     for (let round = 1; round < 30; round++) for (const id of ids) rows.replace(id, round, round, 0, rows.bytesOf(id));
@@ -92,7 +92,7 @@ describe("packed rows", () => {
     for (const [at, id] of ids.entries()) assert.deepEqual([...rows.bytesOf(id)], [...filled(120, at)]);
   });
 
-  it("cost little while they are few", () => {
+  it("PackedRows allocates at most 4 KiB for one small row", () => {
     const rows = new PackedRows();
     rows.insert(1, 2, 0, filled(10, 0));
     assert.ok(rows.memory.allocated <= 4096);

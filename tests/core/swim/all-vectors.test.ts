@@ -208,19 +208,19 @@ const classes: readonly {
 describe("the recorded exchanges", () => {
   const all = vectors(/^\d{3}-.*\.json$/);
 
-  it("are 153, numbered without a gap", () => {
+  it("the 153 recorded protocol vectors are numbered without a gap", () => {
     assert.deepEqual(
       all.map(({ file }) => Number(file.slice(0, 3))),
       Array.from({ length: 153 }, (_, index) => index + 1),
     );
   });
 
-  it("each belong to exactly one class", () => {
+  it("each recorded protocol vector belongs to exactly one round-trip test", () => {
     for (const vector of all) assert.equal(classes.filter(({ holds }) => holds(vector)).length, 1, vector.file);
   });
 
   for (const { name, count, whole = 0, holds, check } of classes) {
-    it(`${name}: all ${count} are read and written to the same bytes`, async () => {
+    it(`all ${count} recorded vectors of ${name} round-trip byte for byte`, async () => {
       const members = all.filter(holds);
       assert.equal(members.length, count);
       let again = 0;
@@ -235,7 +235,7 @@ describe("the recorded exchanges", () => {
     });
   }
 
-  it("what is not MessagePack at all is not taken for it", () => {
+  it("msgpack decode throws on bytes that are not one MessagePack value", () => {
     assert.throws(() => decode(utf8("\xc1")));
   });
 });

@@ -30,9 +30,9 @@ function sealOld(plain: Bytes, extra: Bytes, padding = 16 - (plain.length % 16))
 const sealings = { "version 1": (plain: Bytes, extra: Bytes) => seal(sealer, key, plain, extra), "version 0": sealOld } as const;
 const content = fc.uint8Array({ maxLength: 200 });
 
-describe("sealed gossip", () => {
+describe("gossip encryption", () => {
   for (const [version, sealing] of Object.entries(sealings)) {
-    it(`${version}: opens to what was sealed, with any key of the ring`, () => {
+    it(`gossip decryption (${version}) restores the plaintext with any key of the keyring`, () => {
       fc.assert(
         fc.property(content, content, fc.nat(5), (plain, extra, others) => {
           const keyring = new Keyring([...ring(others).keys, key]);
@@ -42,7 +42,7 @@ describe("sealed gossip", () => {
       );
     });
 
-    it(`${version}: cut short, changed anywhere, or with another head, opens to nothing`, () => {
+    it(`gossip decryption (${version}) rejects truncated or altered ciphertext and wrong associated data`, () => {
       fc.assert(
         fc.property(content, content, fc.nat(), fc.integer({ min: 1, max: 255 }), (plain, extra, at, change) => {
           const sealed = sealing(plain, extra);
@@ -58,7 +58,7 @@ describe("sealed gossip", () => {
     });
   }
 
-  it("with its version changed loses nothing but a whole padding, and gains no more than that", () => {
+  it("gossip decryption with a forged version byte can only add or remove valid padding", () => {
     fc.assert(
       fc.property(content, (plain) => {
         const newer = seal(sealer, key, plain, emptyBytes);
@@ -77,7 +77,7 @@ describe("sealed gossip", () => {
     for (const padding of [0, 1, 15, 17, 32, 255]) assert.equal(open(sealer, evil(padding), emptyBytes), undefined, `${padding}`);
   });
 
-  it("random bytes open to nothing, also with many keys", () => {
+  it("gossip decryption rejects random bytes, even with 64 keys", () => {
     const many = { crypto: platformCrypto, keyring: ring(64) };
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), fc.integer({ min: 0, max: 3 }), (noise, version) => {
@@ -87,16 +87,16 @@ describe("sealed gossip", () => {
     assert.equal(open(many, emptyBytes, emptyBytes), undefined);
   });
 
-  it("never is sealed twice with one nonce", () => {
+  it("gossip encryption uses a fresh nonce for each message", () => {
     const nonces = new Set(Array.from({ length: 1000 }, () => toHex(seal(sealer, key, emptyBytes, emptyBytes).subarray(1, 13))));
     assert.equal(nonces.size, 1000);
   });
 });
 
-describe("sealed packets", () => {
+describe("encrypted gossip packets", () => {
   const strict = { sealer, verifyIncoming: true };
 
-  it("whatever is inside is read or a problem, never an exception, and nothing is sent on for it", () => {
+  it("openPacket returns messages or errors, and never throws, for encrypted random bytes", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), fc.integer({ min: 0, max: 14 }), fc.boolean(), (noise, type, old) => {
         const inner = Uint8Array.of(type, ...noise);
@@ -107,7 +107,7 @@ describe("sealed packets", () => {
     );
   });
 
-  it("recorded ones of both versions, cut or changed anywhere, are a problem and nothing else", () => {
+  it("openPacket reports only a decryption error for a truncated or altered encrypted packet", () => {
     const samples = vectors(/^0[23]\d-ml-enc/);
     assert.ok(samples.length === 8, `${samples.length}`);
     fc.assert(
@@ -126,7 +126,7 @@ describe("sealed packets", () => {
     );
   });
 
-  it("unpack within the same bounds as plain ones", () => {
+  it("openPacket applies the decompression limit to encrypted gossip packets", () => {
     let packet: Bytes = Uint8Array.of(8, ...new Array<number>(60_000).fill(0));
     const plain = { crypto: platformCrypto, keyring: new Keyring() };
     for (let round = 0; round < 3; round++)
@@ -138,7 +138,7 @@ describe("sealed packets", () => {
     assert.ok(openPacket(packet, strict).problems.includes("compressed content is broken or too large"));
   });
 
-  it("that do not open are read as plain text only where that is allowed, and then as any other", () => {
+  it("openPacket reads an undecryptable packet as plaintext when verifyIncoming is off", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), (noise) => {
         const lenient = openPacket(noise, { sealer, verifyIncoming: false });
@@ -149,7 +149,7 @@ describe("sealed packets", () => {
   });
 });
 
-describe("sealed streams", () => {
+describe("encrypted gossip streams", () => {
   const strict = { sealer, compress: true, verifyIncoming: true };
   const refusal = (frame: Bytes, options: Parameters<typeof readStream>[1] = strict): Promise<string> =>
     readStream(sourceOf(frame), options).then(() => "read", messageOf);
@@ -158,7 +158,7 @@ describe("sealed streams", () => {
     return concat([head, seal(sealer, key, inner, head)]);
   };
 
-  it("whatever is inside is read or malformed, never anything else", async () => {
+  it("gossip readStream throws only Malformed for encrypted random bytes", async () => {
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ maxLength: 300 }), fc.constantFrom(0, 2, 6, 8, 9, 10, 13, 200), async (noise, type) => {
         const frame = frameOf(Uint8Array.of(type, ...noise));
@@ -167,7 +167,7 @@ describe("sealed streams", () => {
     );
   });
 
-  it("recorded ones, cut anywhere or changed anywhere but in their first byte, are refused", async () => {
+  it("gossip readStream rejects a truncated or altered encrypted stream", async () => {
     const samples = vectors(/038-pp-serf-encrypted-req|039-pp-ml-enc0-req|052-tcp-err-encrypted/);
     assert.equal(samples.length, 3);
     await fc.assert(
@@ -190,20 +190,20 @@ describe("sealed streams", () => {
     );
   });
 
-  it("a frame says how long it is: beyond the limit it is refused before anything is kept for it", async () => {
+  it("gossip readStream rejects an encrypted frame whose declared length is too large or too small", async () => {
     const head = Uint8Array.of(10, 0x01, 0x40, 0, 1);
     assert.equal(await refusal(head), "Remote node state is larger than limit (20971521)");
     assert.equal(await refusal(Uint8Array.of(10, 0, 0, 0, 0)), "No installed keys could decrypt the message");
     assert.equal(await refusal(frameOf(emptyBytes, 20)), "No installed keys could decrypt the message");
   });
 
-  it("what unpacks to more than the limit is refused after it was opened", async () => {
+  it("gossip readStream rejects an encrypted frame that decompresses to more than 20 MiB", async () => {
     const bomb = compressed(new Uint8Array(20 * 1024 * 1024 + 1));
     assert.ok(bomb.length < 100_000, `${bomb.length}`);
     assert.equal(await refusal(frameOf(bomb)), "compressed content is broken or too large");
   });
 
-  it("what many unpack to at once counts against one budget, until each is done with", async () => {
+  it("gossip readStream charges decompressed bytes to a budget that concurrent streams share", async () => {
     const budget = new ByteBudget(1_000_000);
     const message: StreamMessage = { kind: "user", payload: new Uint8Array(400_000) };
     const frame = finish(encodeStream(message, strict));

@@ -12,14 +12,14 @@ import { constantRandom } from "../../support/virtual-clock.ts";
 const lan = { suspicionMult: 4, suspicionMaxMult: 6, probeInterval: 1000 };
 
 describe("suspicion", () => {
-  it("the minimum grows with the logarithm of the pool", () => {
+  it("the minimum SWIM suspicion timeout grows with the logarithm of the member count", () => {
     assert.deepEqual(
       [1, 2, 10, 11, 100, 1000, 5000].map((count) => suspicionMin(lan, count)),
       [4000, 4000, 4000, 4164, 8000, 12000, 14792],
     );
   });
 
-  it("confirmations by others shorten it, by the same one twice they do not", () => {
+  it("the SWIM suspicion timeout shrinks with independent confirmations, but not with repeated ones", () => {
     const suspicion = new Suspicion(lan, 10, "a", 0);
     assert.equal(suspicion.deadline, 24_000);
     assert.equal(suspicion.confirm("a"), false);
@@ -31,11 +31,12 @@ describe("suspicion", () => {
     assert.equal(suspicion.confirm("d"), false);
   });
 
-  it("where too few could confirm, the minimum counts at once", () => assert.equal(new Suspicion(lan, 3, "a", 0).deadline, 4000));
+  it("the SWIM suspicion timeout starts at its minimum if too few members could confirm", () =>
+    assert.equal(new Suspicion(lan, 3, "a", 0).deadline, 4000));
 });
 
 describe("the interval of push-pull", () => {
-  it("grows with the pool beyond 32 members", () => {
+  it("pushPullInterval grows with the member count beyond 32 members", () => {
     assert.deepEqual(
       [1, 32, 33, 64, 65, 1024].map((count) => pushPullInterval(30, count)),
       [30, 30, 60, 60, 90, 180],
@@ -44,7 +45,7 @@ describe("the interval of push-pull", () => {
 });
 
 describe("the table of members", () => {
-  it("forgets those who left first, when more have left than are here", () => {
+  it("MemberTable drops the oldest left members when they exceed both 256 and the live count", () => {
     const table = new MemberTable(constantRandom(0.5), 65_536, new Roster());
     const put = (name: string, condition: "alive" | "left", goneAt: number) =>
       table.put({
@@ -84,14 +85,14 @@ describe("the gossip queue", () => {
     new GossipQueue({ retransmitMult: 2, memberCount: () => memberCount, entriesMax: () => entriesMax });
   const texts = (taken: readonly Uint8Array[]) => taken.map(text);
 
-  it("gives the least sent first, then the largest that fits, then the newest", () => {
+  it("GossipQueue.take prefers the least sent message, then the largest that fits, then the newest", () => {
     const gossip = queue(100);
     for (const content of ["aa", "bbbb", "cc"]) gossip.add({ content: utf8(content) });
     assert.deepEqual(texts(gossip.take(2, 10)), ["bbbb", "cc"]);
     assert.deepEqual(texts(gossip.take(2, 100)), ["aa", "bbbb", "cc"]);
   });
 
-  it("drops a message after its sends, and one that is replaced at once; each is told once", () => {
+  it("GossipQueue drops a replaced or fully retransmitted message and calls its finished callback once", () => {
     const finished: string[] = [];
     const gossip = queue(9);
     gossip.add({ content: utf8("old"), key: "n", finished: () => finished.push("old") });
@@ -104,7 +105,7 @@ describe("the gossip queue", () => {
     assert.deepEqual([finished, gossip.length], [["old", "new"], 0]);
   });
 
-  it("beyond its limit the messages sent most often go first", () => {
+  it("GossipQueue evicts the most often sent message when it is full", () => {
     const gossip = queue(100, 2);
     gossip.add({ content: utf8("1") });
     gossip.take(2, 100);
@@ -113,7 +114,7 @@ describe("the gossip queue", () => {
     assert.deepEqual(texts(gossip.take(2, 100)), ["3", "2"]);
   });
 
-  it("never gives more than fits, whatever is queued", () => {
+  it("GossipQueue.take never exceeds its byte limit", () => {
     fc.assert(
       fc.property(fc.array(fc.nat(300), { maxLength: 60 }), fc.nat(1400), (lengths, bytesMax) => {
         const gossip = queue(1000);
@@ -130,7 +131,7 @@ describe("the gossip queue", () => {
 describe("the keyring", () => {
   const key = (fill: number) => new Uint8Array(16).fill(fill);
 
-  it("rotates: install, use, remove, each in memberlist's words when it cannot", () => {
+  it("Keyring installs, uses and removes keys, with memberlist's messages for invalid operations", () => {
     const ring = new Keyring([key(1)]);
     assert.equal(ring.use(key(2)), "Requested key is not in the keyring");
     assert.equal(ring.install(key(2)), undefined);

@@ -18,7 +18,7 @@ interface Held {
 const names = ["a", "b", "c", "d", "e"];
 
 describe("a roster", () => {
-  it("tables over it behave as maps do, whatever the others that share it hold", () => {
+  it("SWIM RosterTables behave as independent maps although they share one Roster", () => {
     const act = fc.record({
       table: fc.nat(2),
       name: fc.constantFrom(...names),
@@ -56,7 +56,7 @@ describe("a roster", () => {
     );
   });
 
-  it("numbers of names that nobody holds are given again: what came and went leaves nothing behind", () => {
+  it("the SWIM Roster reuses the number of a deleted member name", () => {
     const roster = new Roster<Held>();
     const table = new RosterTable(roster);
     const given = new Set<number>();
@@ -67,7 +67,7 @@ describe("a roster", () => {
     assert.deepEqual([...given], [0]);
   });
 
-  it("what is shared cannot be changed, and is only what somebody else could use", () => {
+  it("RosterTable.share shares and freezes a member state only if several tables hold the name", () => {
     const roster = new Roster<Held>();
     const [one, other] = [new RosterTable(roster), new RosterTable(roster)];
     const alone = { name: "a", value: 1 };
@@ -99,7 +99,7 @@ describe("a table of members", () => {
     goneAt,
   });
 
-  it("that is full makes room by forgetting who is gone longest, and never who is here", () => {
+  it("a full MemberTable evicts the member that has been dead or left longest, and never a live one", () => {
     const table = new MemberTable(createRandom(seedOf("table")), 3, new Roster());
     for (const state of [member("here", "alive"), member("late", "dead", 20), member("early", "left", 10)])
       assert.equal(table.put(state), true);
@@ -123,7 +123,7 @@ describe("a table of members", () => {
     );
   });
 
-  it("probes everyone once in each round, whoever comes and goes meanwhile", () => {
+  it("MemberTable.nextToProbe returns each member once per round and drops long-dead members", () => {
     const table = new MemberTable(createRandom(seedOf("rounds")), 1000, new Roster());
     for (let at = 0; at < 50; at++) table.put(member(`n${at}`, "alive"));
     for (let round = 0; round < 5; round++) {
@@ -138,7 +138,7 @@ describe("a table of members", () => {
 });
 
 describe("members of a simulated pool", () => {
-  it("do what they would do if each held its own beliefs", () => {
+  it("the gossip simulator produces the same history with shared and with separate member states", () => {
     const history = (apart: boolean): string => {
       const world = new GossipWorld({ seed: 7, layer: "swim", apart });
       world.network.faults = { ...calmLinks, lossPerMille: 150, duplicatePerMille: 50, delayMax: 40 };

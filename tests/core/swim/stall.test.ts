@@ -10,17 +10,17 @@ import { assert, describe, it } from "../../support/harness.ts";
 const config = lanDefaults;
 
 describe("the stall detector", () => {
-  it("says nothing of a timer that fires in time, early, or a little late", () => {
+  it("the SWIM stall detector ignores a timer that is early, on time or slightly late", () => {
     for (const now of [0, 1000, 1250]) assert.equal(stallOf({ dueAt: 1000, now, config }), undefined);
     assert.equal(stallOf({ dueAt: Number.POSITIVE_INFINITY, now: 5, config }), undefined);
   });
 
-  it("gives the lost time back with a grace, and counts each probe that could not be made", () => {
+  it("the SWIM stall detector postpones deadlines by the stall plus a grace period, and counts missed probes", () => {
     assert.deepEqual(stallOf({ dueAt: 1000, now: 1251, config }), { late: 251, awareness: 1, postpone: 751 });
     assert.deepEqual(stallOf({ dueAt: 1000, now: 9000, config }), { late: 8000, awareness: 9, postpone: 8500 });
   });
 
-  it("is off with an infinite tolerance", () => {
+  it("the SWIM stall detector is disabled by an infinite stallTolerance", () => {
     const off = { ...config, stallTolerance: Number.POSITIVE_INFINITY };
     assert.equal(stallOf({ dueAt: 0, now: 1e9, config: off }), undefined);
   });
@@ -29,7 +29,7 @@ describe("the stall detector", () => {
 describe("the evidence log", () => {
   const about = (node: string, from: string) => ({ node, incarnation: 1, from });
 
-  it("keeps the last accusations and forgets the oldest", () => {
+  it("the SWIM EvidenceLog keeps at most 512 suspicions and drops the oldest", () => {
     const log = new EvidenceLog();
     for (let number = 0; number < 2000; number++) log.accused(number, about(`n${number}`, "accuser"), { kind: "gossip" });
     assert.ok(log.accusations().length <= 512, `${log.accusations().length}`);
@@ -40,7 +40,7 @@ describe("the evidence log", () => {
     log.refuted(2000, "n3");
   });
 
-  it("keeps no more confirmations and stalls than it has room for", () => {
+  it("the SWIM EvidenceLog keeps at most 16 confirmations per suspicion and 64 stalls", () => {
     const log = new EvidenceLog();
     log.accused(0, about("n", "accuser"), { kind: "gossip" });
     for (let number = 0; number < 100; number++) {

@@ -32,10 +32,10 @@ function innermost(vector: Vector): string {
 describe("gossip packets", () => {
   const packets = vectors(/^(0|1)\d\d-(ml|serf|consul)-/).filter((vector) => vector.transport === "udp");
 
-  it("the recorded packets are all here", () => assert.ok(packets.length > 60, `${packets.length}`));
+  it("the gossip test vectors include more than 60 packets", () => assert.ok(packets.length > 60, `${packets.length}`));
 
   for (const vector of packets) {
-    it(`reads ${vector.file} and writes its messages to the same bytes`, () => {
+    it(`the gossip packet ${vector.file} decodes and re-encodes to the same message bytes`, () => {
       const sealer = sealerOf(vector);
       const { messages, problems } = openPacket(bytesOf(vector.hex), { sealer, verifyIncoming: true });
       assert.deepEqual(problems, []);
@@ -52,21 +52,21 @@ describe("gossip packets", () => {
     });
   }
 
-  it("a packet with a checksum is the recorded one to the last byte", () => {
+  it("packPacket reproduces a recorded memberlist packet with a checksum byte for byte", () => {
     const [vector] = vectors(/012-ml-alive-crc/) as [Vector];
     const { messages } = openPacket(bytesOf(vector.hex), { sealer: sealerOf(vector), verifyIncoming: true });
     const packed = packPacket(messages.map(encodeMessage), { checksum: true, compress: false, sealer: sealerOf(vector) });
     assert.equal(toHex(packed), vector.hex);
   });
 
-  it("a compressed packet is the recorded one to the last byte", () => {
+  it("packPacket reproduces a recorded compressed memberlist packet byte for byte", () => {
     const [vector] = vectors(/020-ml-crc-compress-compound\.json/) as [Vector];
     const { messages } = openPacket(bytesOf(vector.hex), { sealer: sealerOf(vector), verifyIncoming: true });
     const packed = packPacket(messages.map(encodeMessage), { checksum: true, compress: true, sealer: sealerOf(vector) });
     assert.equal(toHex(packed), vector.hex);
   });
 
-  it("one broken bit under a checksum drops the packet", () => {
+  it("openPacket drops a gossip packet with a wrong checksum", () => {
     const [vector] = vectors(/012-ml-alive-crc/) as [Vector];
     const packet = bytesOf(vector.hex);
     packet[packet.length - 1] = (packet[packet.length - 1] as number) ^ 1;
@@ -74,7 +74,7 @@ describe("gossip packets", () => {
     assert.deepEqual([messages, problems], [[], ["its checksum is wrong"]]);
   });
 
-  it("a truncated compound gives the parts that are whole", () => {
+  it("openPacket returns the complete parts of a truncated compound message", () => {
     const [vector] = vectors(/010-ml-compound-ping-suspect\.json/) as [Vector];
     const packet = bytesOf(vector.hex);
     const { messages, problems } = openPacket(packet.subarray(0, packet.length - 1), {
@@ -88,14 +88,14 @@ describe("gossip packets", () => {
     assert.deepEqual(problems, ["compound is truncated: 1 of 2 parts are missing"]);
   });
 
-  it("a member with a key drops plain text, unless told to read it", () => {
+  it("openPacket with a gossip key drops plaintext unless verifyIncoming is off", () => {
     const [vector] = vectors(/001-ml-ping/) as [Vector];
     const sealer = { crypto: platformCrypto, keyring: new Keyring([new Uint8Array(16)]) };
     assert.equal(openPacket(bytesOf(vector.hex), { sealer, verifyIncoming: true }).messages.length, 0);
     assert.equal(openPacket(bytesOf(vector.hex), { sealer, verifyIncoming: false }).messages.length, 1);
   });
 
-  it("compress layers within one another do not unpack without bound", () => {
+  it("openPacket limits the decompressed size of nested compression layers", () => {
     let packet: Bytes = Uint8Array.of(8, ...new Array<number>(60_000).fill(0));
     const sealer = { crypto: platformCrypto, keyring: open };
     for (let round = 0; round < 3; round++)
@@ -104,7 +104,7 @@ describe("gossip packets", () => {
     assert.ok(problems.includes("compressed content is broken or too large"), problems.join());
   });
 
-  it("random bytes in any layer are answered with problems, never an exception", () => {
+  it("openPacket never throws on random bytes in any layer of a gossip packet", () => {
     const keyring = new Keyring([new Uint8Array(16).fill(7)]);
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), fc.integer({ min: 0, max: 14 }), fc.boolean(), (noise, type, encrypted) => {
@@ -116,7 +116,7 @@ describe("gossip packets", () => {
     );
   });
 
-  it("recorded packets with bytes changed are answered with problems, never an exception", () => {
+  it("openPacket never throws on mutated recordings of gossip packets", () => {
     const samples = packets.map((vector) => bytesOf(vector.hex));
     fc.assert(
       fc.property(fc.constantFrom(...samples), fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 4 }), (sample, changes) => {
@@ -131,10 +131,10 @@ describe("gossip packets", () => {
 describe("gossip streams", () => {
   const streams = vectors(/-(pp|tcp|consul)-/).filter((vector) => vector.transport === "tcp");
 
-  it("the recorded streams are all here", () => assert.ok(streams.length > 25, `${streams.length}`));
+  it("the gossip test vectors include more than 25 streams", () => assert.ok(streams.length > 25, `${streams.length}`));
 
   for (const vector of streams) {
-    it(`reads ${vector.file} and writes it to the same bytes`, async () => {
+    it(`the gossip stream ${vector.file} decodes and re-encodes to the same message bytes`, async () => {
       const sealer = sealerOf(vector);
       const message = await readStream(sourceOf(bytesOf(vector.hex)), { sealer, compress: true, verifyIncoming: true });
       assert.ok(message);
@@ -145,7 +145,7 @@ describe("gossip streams", () => {
     });
   }
 
-  it("a stream that arrives byte by byte reads the same", async () => {
+  it("gossip readStream returns the same message when it arrives byte by byte", async () => {
     for (const vector of vectors(/033-pp-serf-join|053-tcp-user|038-pp-serf-enc/)) {
       const bytes = [...bytesOf(vector.hex)];
       const trickle = { read: () => Promise.resolve(bytes.length > 0 ? Uint8Array.of(bytes.shift() as number) : undefined) };
@@ -154,7 +154,7 @@ describe("gossip streams", () => {
     }
   });
 
-  it("plain text for a member with a key, and the reverse, are refused in memberlist's words", async () => {
+  it("gossip readStream rejects an encryption or key mismatch with memberlist's messages", async () => {
     const keyring = new Keyring([new Uint8Array(16)]);
     const [plain, sealed] = [...vectors(/033-pp/), ...vectors(/038-pp/)] as [Vector, Vector];
     const refusal = (vector: Vector, ring: Keyring) =>
@@ -171,7 +171,7 @@ describe("gossip streams", () => {
     assert.equal(await refusal(sealed, keyring), "No installed keys could decrypt the message");
   });
 
-  it("lengths beyond the limit are refused before anything is kept for them", async () => {
+  it("gossip readStream rejects declared lengths beyond the limit without reading the content", async () => {
     const options = { sealer: { crypto: platformCrypto, keyring: open }, compress: true, verifyIncoming: true };
     // Push-pull with 2^32 - 1 bytes of user state.
     const userState = bytesOf("0683a44a6f696ec2a54e6f64657300ac5573657253746174654c656eceffffffff");
@@ -184,7 +184,7 @@ describe("gossip streams", () => {
     await assert.rejects(readStream(sourceOf(buffer), options), /larger than/);
   });
 
-  it("random bytes are refused as malformed, never with another error", async () => {
+  it("gossip readStream throws only Malformed on random bytes", async () => {
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ maxLength: 300 }), fc.constantFrom(0, 2, 6, 8, 9, 10, 13), async (noise, type) => {
         try {

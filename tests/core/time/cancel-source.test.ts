@@ -2,7 +2,7 @@ import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 describe("a cancel source", () => {
-  it("calls each of its listeners once, however many there are", () => {
+  it("CancelSource.abort calls each listener once, in order, and keeps the first reason", () => {
     for (const count of [0, 1, 2, 5]) {
       const source = new CancelSource();
       const called: number[] = [];
@@ -16,7 +16,7 @@ describe("a cancel source", () => {
     }
   });
 
-  it("does not call those that were removed, were it by another listener, or came too late", () => {
+  it("CancelSource.abort skips listeners that were removed, or added after the abort", () => {
     const called: string[] = [];
     const source = new CancelSource();
     const [second, third] = [(): void => void called.push("second"), (): void => void called.push("third")];

@@ -15,8 +15,8 @@ function prepare() {
   return { clock, source, late, listener, told: () => told };
 }
 
-describe("a cancel that comes late", () => {
-  it("tells its listeners the grace after the other one", async () => {
+describe("a delayed cancel signal", () => {
+  it("a delayed cancel signal aborts one grace period after its source", async () => {
     const { clock, source, late, listener, told } = prepare();
     late.addEventListener("abort", listener);
     source.abort("gone");
@@ -26,7 +26,7 @@ describe("a cancel that comes late", () => {
     assert.deepEqual([told(), late.aborted, late.reason], [1, true, "gone"]);
   });
 
-  it("leaves no timer when nobody listens any more", () => {
+  it("a delayed cancel signal clears its timer when the last listener is removed", () => {
     const { clock, source, late, listener } = prepare();
     late.addEventListener("abort", listener);
     source.abort("gone");
@@ -35,7 +35,7 @@ describe("a cancel that comes late", () => {
     assert.equal(clock.pending, 0);
   });
 
-  it("counts the grace once, however many waits come one after the other", async () => {
+  it("a delayed cancel signal does not restart its grace period for a new listener", async () => {
     const { clock, source, late, listener, told } = prepare();
     source.abort("gone");
     for (let wait = 0; wait < 4; wait++) {
@@ -46,7 +46,7 @@ describe("a cancel that comes late", () => {
     assert.deepEqual([told(), late.aborted], [1, true]);
   });
 
-  it("says nothing while the other one goes on", async () => {
+  it("a delayed cancel signal neither aborts nor sets a timer until its source aborts", async () => {
     const { clock, late, listener, told } = prepare();
     late.addEventListener("abort", listener);
     await clock.advance(10 * leavingGrace);

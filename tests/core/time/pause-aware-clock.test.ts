@@ -12,7 +12,7 @@ function start() {
 }
 
 describe("the pause-aware clock", () => {
-  it("fires timers on time while the process runs, and then keeps no timer", async () => {
+  it("PauseAwareClock fires timers on time without a pause, and leaks no timer", async () => {
     const { real, clock, fired, after } = start();
     for (const delay of [20_000, 300, 0]) after(delay);
     await real.advance(20_000);
@@ -24,7 +24,7 @@ describe("the pause-aware clock", () => {
     assert.deepEqual([clock.monotonic(), clock.readUntil(), real.pending], [20_000, 20_000, 0]);
   });
 
-  it("fires a timer that was due in a pause of an hour half a second after the pause", async () => {
+  it("PauseAwareClock fires a timer that was due during a process pause 500 ms after it", async () => {
     const { real, fired, after } = start();
     after(20_000);
     after(3_700_000);
@@ -36,7 +36,7 @@ describe("the pause-aware clock", () => {
     ]);
   });
 
-  it("also delays a timer that is due just after a pause", async () => {
+  it("PauseAwareClock delays a timer that is due just after a process pause", async () => {
     const { real, fired, after } = start();
     after(20_000);
     real.skip(19_999);
@@ -44,7 +44,7 @@ describe("the pause-aware clock", () => {
     assert.deepEqual(fired, [[20_000, 20_499]]);
   });
 
-  it("does not take a second pause for the time to read", async () => {
+  it("PauseAwareClock does not count a second pause towards the grace period after the first", async () => {
     const { real, clock, fired, after } = start();
     after(20_000);
     after(50_000);
@@ -58,7 +58,7 @@ describe("the pause-aware clock", () => {
     assert.equal(clock.readUntil(), 30_000, "the deadline in the second pause does not count yet");
   });
 
-  it("remembers a pause when its only timer is replaced", async () => {
+  it("PauseAwareClock still detects a pause when its only timer is replaced", async () => {
     const { real, fired, after } = start();
     const first = after(20_000);
     real.skip(30_000);
@@ -74,7 +74,7 @@ describe("the pause-aware clock", () => {
     [1, 999],
     [50, 5000],
   ] as const)
-    it(`never goes back, and bounds the delay, if the process runs for ${running} ms and pauses for ${paused} ms`, async () => {
+    it(`PauseAwareClock stays monotonic and bounds timer delays with ${running} ms runs and ${paused} ms pauses`, async () => {
       const { real, clock, fired, after } = start();
       for (const delay of [100, 4000, 30_000]) after(delay);
       for (let before = 0; real.monotonic() < 60_000; before = clock.readUntil()) {
@@ -87,7 +87,7 @@ describe("the pause-aware clock", () => {
       for (const [delay, at] of fired) assert.ok(at >= delay && at <= delay + 1000 + 4 * paused, `${delay} fired at ${at}`);
     });
 
-  it("does not delay timers because a busy process is a little late", async () => {
+  it("PauseAwareClock does not treat 100 ms of event loop lag as a pause", async () => {
     const { real, fired, after } = start();
     after(1050);
     for (let at = 0; at < 4; at++) {
@@ -97,7 +97,7 @@ describe("the pause-aware clock", () => {
     assert.deepEqual(fired, [[1050, 1050]]);
   });
 
-  it("keeps no timer when all are cancelled", async () => {
+  it("PauseAwareClock leaks no timer when all of its timers are cancelled", async () => {
     const { real, after } = start();
     const timers = [after(10), after(20)];
     for (const timer of [...timers, ...timers]) timer.cancel();

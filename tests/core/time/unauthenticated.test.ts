@@ -16,15 +16,18 @@ describe("the slots of unauthenticated callers", () => {
     return evicted.join(" ");
   }
 
-  it("go to a new caller at the cost of the oldest", () => assert.equal(evictedAfter(2, "a b c d"), "a b"));
-  it("are taken from the source that has the most", () => assert.equal(evictedAfter(3, "m x1 x2 x3 x4 y"), "x1 x2 x3"));
-  it("are not held by one that has proved itself", () => assert.equal(evictedAfter(2, "m! n! a b c"), "a"));
-  it("leave most file descriptors to others", () => {
+  it("UnauthenticatedSlots evicts the oldest connection for a new one when full", () =>
+    assert.equal(evictedAfter(2, "a b c d"), "a b"));
+  it("UnauthenticatedSlots evicts from the source that holds the most slots", () =>
+    assert.equal(evictedAfter(3, "m x1 x2 x3 x4 y"), "x1 x2 x3"));
+  it("UnauthenticatedSlots frees a released slot, and tolerates a second release", () =>
+    assert.equal(evictedAfter(2, "m! n! a b c"), "a"));
+  it("slotsWithin gives unauthenticated connections an eighth of the file descriptor limit", () => {
     assert.deepEqual([slotsWithin(1024, 4096), slotsWithin(undefined, 4096)], [128, 4096]);
   });
 });
 
-describe("the time of unauthenticated callers", () => {
+describe("the time budget of unauthenticated callers", () => {
   function budget() {
     const clock = new VirtualClock();
     const time = new TimeBudget(clock, 0.1);
@@ -41,7 +44,7 @@ describe("the time of unauthenticated callers", () => {
   }
 
   for (const cost of [5, 100])
-    it(`is a tenth of all time, in requests of ${cost} ms`, async () => {
+    it(`TimeBudget limits unauthenticated requests of ${cost} ms to their tenth of the time`, async () => {
       const { clock, served, call } = budget();
       for (let caller = 0; caller < 8; caller++)
         void (async () => {
@@ -52,7 +55,7 @@ describe("the time of unauthenticated callers", () => {
       assert.ok(spent >= 2000 && spent <= 2300, `${spent} ms`);
     });
 
-  it("goes to the sources in turn, and is refused to those that have waited too long", async () => {
+  it("TimeBudget serves sources round-robin and rejects requests that waited too long", async () => {
     const { clock, served, call } = budget();
     const flood = Array.from({ length: 50 }, () => call("x", 100));
     void call("new", 1);
@@ -61,7 +64,7 @@ describe("the time of unauthenticated callers", () => {
     assert.equal(await flood.at(-1), "Rate limit reached, try again later");
   });
 
-  it("does not hold up a source that has proved itself, until it fails to", async () => {
+  it("TimeBudget lets an authenticated source skip the queue until it fails to authenticate", async () => {
     const { clock, served, call } = budget();
     await call("member", 0, true);
     for (let times = 0; times < 50; times++) void call("x", 100);
@@ -74,7 +77,7 @@ describe("the time of unauthenticated callers", () => {
   });
 });
 
-describe("a handshake that asks for a certificate", () => {
+describe("metered TLS handshakes", () => {
   /** The peer sends as much as it can. Its handshake ends when `end` is called. */
   function flood(time: TimeBudget, source: string) {
     const peer = { bytes: 0, end: () => {} };
@@ -93,7 +96,7 @@ describe("a handshake that asks for a certificate", () => {
     return peer;
   }
 
-  it("gets 16 KiB, and loses none of the bytes that follow it", async () => {
+  it("meteredHandshake reads at most 16 KiB during a TLS handshake and loses no later bytes", async () => {
     const clock = new VirtualClock();
     const peer = flood(new TimeBudget(clock, 0.2), "a");
     await clock.advance(1000);
@@ -103,7 +106,7 @@ describe("a handshake that asks for a certificate", () => {
     assert.equal(peer.bytes, 100_000);
   });
 
-  it("gets its bytes only as the budget allows, however many have begun", async () => {
+  it("meteredHandshake throttles concurrent TLS handshakes by one shared time budget", async () => {
     const clock = new VirtualClock();
     const time = new TimeBudget(clock, 0.2);
     const peers = Array.from({ length: 100 }, (_, at) => flood(time, `x${at}`));

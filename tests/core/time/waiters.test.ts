@@ -23,8 +23,8 @@ function world(waitersMax?: number) {
   return { clock, entry, waiters, add, left };
 }
 
-describe("those who wait", () => {
-  it("end at their deadlines, by an answer, by their cancel, or all at once", async () => {
+describe("Waiters", () => {
+  it("Waiters ends each wait by deadline, result, cancellation or rejectAll, and leaks nothing", async () => {
     const { clock, entry, waiters, add, left } = world();
     const cancel = new CancelSource();
     const all = [add(200), add(100), add(300, cancel), add(400), add(500)];
@@ -41,7 +41,7 @@ describe("those who wait", () => {
     assert.equal(clock.pending, 0);
   });
 
-  it("are so many at most, and none whose client is gone", () => {
+  it("Waiters rejects a wait that is already cancelled or exceeds waitersMax", () => {
     const { waiters, add } = world(1);
     const gone = new CancelSource();
     gone.abort(undefined);

@@ -7,7 +7,7 @@ import { configHost } from "../config/host.ts";
 const day = 86_400_000;
 
 describe("the expiry of a certificate", () => {
-  it("is a gauge always, a daily warning from 30 days on, and an error at the end", async () => {
+  it("TLS certificate expiry is reported as a gauge, a daily warning in the last 30 days, then an error", async () => {
     const { tls } = await loadConfig({ ...emptySources, fragments: ['data_dir = "/data" cert_file = "a"'] }, configHost());
     let [now, seconds] = [0, 0];
     const lines: string[] = [];

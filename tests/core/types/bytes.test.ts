@@ -3,7 +3,7 @@ import { compareBytes, fromBase64, fromHex, toBase64, toHex } from "../../../cor
 import { assert, describe, it } from "../../support/harness.ts";
 
 describe("bytes", () => {
-  it("base64 of any bytes is the platform's, and decodes to the same bytes", () => {
+  it("toBase64 matches Buffer's encoding and round-trips through fromBase64", () => {
     fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {
         const encoded = toBase64(bytes);
@@ -13,7 +13,7 @@ describe("bytes", () => {
     );
   });
 
-  it("broken base64 names the offset that Go names: of the first bad byte, or of the group that is cut short", () => {
+  it("fromBase64 reports the same error offset as Go", () => {
     const broken: readonly (readonly [string, number])[] = [
       ["zz!", 2],
       ["!", 0],
@@ -28,17 +28,17 @@ describe("bytes", () => {
     for (const [encoded, badAt] of broken) assert.deepEqual(fromBase64(encoded), { badAt }, encoded);
   });
 
-  it("any text given to the base64 decoder is answered, never thrown at", () => {
+  it("fromBase64 never throws on random strings", () => {
     fc.assert(fc.property(fc.string(), (encoded) => void fromBase64(encoded)));
   });
 
-  it("hex goes there and back", () => {
+  it("fromHex reverses toHex and rejects odd lengths and non-hex characters", () => {
     fc.assert(fc.property(fc.uint8Array(), (bytes) => assert.deepEqual(fromHex(toHex(bytes)), new Uint8Array(bytes))));
     assert.equal(fromHex("abc"), undefined);
     assert.equal(fromHex("zz"), undefined);
   });
 
-  it("comparison orders as Buffer.compare does", () => {
+  it("compareBytes orders as Buffer.compare does", () => {
     fc.assert(
       fc.property(fc.uint8Array(), fc.uint8Array(), (left, right) =>
         assert.equal(Math.sign(compareBytes(left, right)), Buffer.compare(left, right)),

@@ -8,8 +8,8 @@ function fill(places: FairSemaphore, client: string): number {
   return taken;
 }
 
-describe("slots for which clients compete", () => {
-  it("are at most half taken by one client, and each further one finds half of the rest", () => {
+describe("FairSemaphore", () => {
+  it("FairSemaphore gives each client at most half of the remaining slots", () => {
     const places = new FairSemaphore(1000);
     assert.deepEqual(
       ["a", "b", "c", "d"].map((client) => fill(places, client)),
@@ -17,14 +17,14 @@ describe("slots for which clients compete", () => {
     );
   });
 
-  it("that a client leaves can be taken again, by it and by others", () => {
+  it("FairSemaphore makes released slots available to another client", () => {
     const places = new FairSemaphore(10);
     const taken = fill(places, "a");
     for (let left = 0; left < taken; left++) places.leave("a");
     assert.equal(fill(places, "b"), taken);
   });
 
-  it("have a limit for each client, which may change", () => {
+  it("FairSemaphore enforces a per-client limit that can change at run time", () => {
     let limit = 3;
     const places = new FairSemaphore(1000, () => limit);
     assert.equal(fill(places, "a"), 3);

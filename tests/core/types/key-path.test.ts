@@ -17,5 +17,6 @@ describe("joinKeyPath", () => {
     [["", ""], ""],
   ];
   for (const [parts, joined] of cases)
-    it(`makes ${JSON.stringify(joined)} of ${JSON.stringify(parts)}`, () => assert.equal(joinKeyPath(...parts), joined));
+    it(`joinKeyPath returns ${JSON.stringify(joined)} for ${JSON.stringify(parts)}`, () =>
+      assert.equal(joinKeyPath(...parts), joined));
 });

@@ -3,13 +3,13 @@ import { deepEqual } from "../../../core/types/same.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 
-describe("plain data", () => {
-  it("is the same whatever the order of keys, and with undefined members left out", () => {
+describe("sameData", () => {
+  it("sameData ignores key order and undefined properties", () => {
     assert.ok(deepEqual({ a: 1, b: [{ c: "x" }] }, { b: [{ c: "x", d: undefined }], a: 1 }));
     assert.ok(deepEqual({ a: undefined }, {}));
   });
 
-  it("differs when an empty map or list stands where there is none", () => {
+  it("sameData distinguishes empty objects, empty arrays, null and missing values", () => {
     for (const [left, right] of [
       [{ meta: {} }, { meta: undefined }],
       [{ meta: {} }, {}],
@@ -24,7 +24,7 @@ describe("plain data", () => {
     }
   });
 
-  it("is the same when its JSON says so", () => {
+  it("sameData agrees with isDeepStrictEqual on random JSON values", () => {
     const value = fc.jsonValue({ maxDepth: 3 });
     fc.assert(
       fc.property(value, value, (left, right) => {

@@ -38,7 +38,7 @@ export function askBoth({ consul, cases, flags, ignored = /^$/ }: Comparison): (
   after(() => Promise.all([theirs?.agent.stop(), ours?.agent.stop()]));
 
   for (const { title, steps } of readSteps(cases, readFileSync(join(root, "tests/cases/differential", cases), "utf8")))
-    it(`${title} (${steps.length} steps)`, async () => {
+    it(`Proconsul matches Consul in ${cases}: ${title} (${steps.length} steps)`, async () => {
       const flaws: string[] = [];
       for (const step of steps) {
         const [left, right] = await Promise.all([theirs.answer(step), ours.answer(step)]);

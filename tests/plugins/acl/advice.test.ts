@@ -11,8 +11,8 @@ import { VirtualClock } from "../../support/virtual-clock.ts";
 const adviceFor = (...texts: string[]) => finish(AclExplainer.about(callerWith(grantsWith(texts)), "dc1"));
 const key = (action: Permission["action"], name: string): Permission => ({ resource: "key", action, name });
 
-describe("an explanation", () => {
-  it("names the denial that an added rule would not overcome", () => {
+describe("AclExplainer.explain", () => {
+  it("AclExplainer.explain names the deny rule that an added rule would not override", () => {
     const { Sources, Notes } = finish(
       adviceFor('key "a" { policy = "write" }', 'key "a" { policy = "deny" }').explain(key("read", "a")),
     );
@@ -20,25 +20,25 @@ describe("an explanation", () => {
     assert.match(Notes.join(), /^Remove key "a" \{ policy = "deny" \} from policy "p1" first/);
   });
 
-  it("names the rule inside a tree that keeps it from being deleted", () => {
+  it("AclExplainer.explain names the rule under a key prefix that blocks a recursive delete", () => {
     const advice = adviceFor('key_prefix "a/" { policy = "write" } key "a/b" { policy = "read" }');
     assert.equal(finish(advice.explain(key("write-prefix", "a/"))).Rule, 'key "a/b" { policy = "read" }');
   });
 
-  it("names the rule that protects another spelling of a service", () => {
+  it("AclExplainer.explain names the rule that protects a service name in another letter case", () => {
     const advice = adviceFor('service_prefix "" { policy = "write" } service "Db" { policy = "read" }');
     const { Rule, Reason } = finish(advice.explain({ resource: "service", action: "write", name: "dB" }));
     assert.equal(Rule, 'service "Db" { policy = "read" }');
     assert.match(Reason, /for exactly this name/);
   });
 
-  it("traces a permission to intentions back to the rule of the service", () => {
+  it("AclExplainer.explain traces an intention permission back to the service rule", () => {
     const rule = 'service_prefix "" { policy = "write" }';
     const { Rule, WouldAllow } = finish(adviceFor(rule).explain({ resource: "intention", action: "write", name: "web" }));
     assert.deepEqual([Rule, WouldAllow], [rule, 'service "web" { policy = "write" intentions = "write" }']);
   });
 
-  it("points at an identity for another datacenter, and at a broken policy", () => {
+  it("AclExplainer.explain reports a node identity for another datacenter and an unparsable policy", () => {
     const caller = callerWith(grantsWith([], { nodeIdentities: [{ node: "n1", datacenter: "dc2" }] }));
     const { Notes } = finish(
       finish(AclExplainer.about(caller, "dc1")).explain({ resource: "node", action: "write", name: "n1" }),
@@ -48,8 +48,8 @@ describe("an explanation", () => {
   });
 });
 
-describe("a suggestion", () => {
-  it("allows all that was denied and takes no right away, unless it names an obstacle", () => {
+describe("AclExplainer.suggest", () => {
+  it("AclExplainer.suggest grants every denied permission and removes none, or else adds a note", () => {
     const contested = permissions.filter(({ resource }) => ["key", "service", "intention", "operator"].includes(resource));
     const wishes = fc.array(fc.constantFrom(...contested), { minLength: 1, maxLength: 5 });
     fc.assert(
@@ -65,15 +65,15 @@ describe("a suggestion", () => {
     );
   });
 
-  it("has no rule that another one implies, or that the token has by now", () => {
+  it("AclExplainer.suggest omits rules that another rule implies or that the token already has", () => {
     const denied = [key("read", "a"), key("write", "a"), key("read", "b"), key("write", "t/x"), key("write-prefix", "t/")];
     const { Rules } = finish(adviceFor('key "b" { policy = "read" }').suggest(denied));
     assert.equal(Rules, 'key "a" { policy = "write" }\nkey_prefix "t/" { policy = "write" }');
   });
 });
 
-describe("the memory of denials", () => {
-  it("keeps the latest of each token, for an hour", async () => {
+describe("Denials", () => {
+  it("Denials keeps a bounded list of each token's latest denied permissions for an hour", async () => {
     const clock = new VirtualClock();
     const denials = new Denials(clock);
     denials.note("quiet", key("read", "a"));

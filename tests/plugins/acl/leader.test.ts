@@ -27,7 +27,7 @@ function leaderIn(datacenter: string, initialManagement = "", catalog = new Cata
 }
 
 describe("a leader with ACLs", () => {
-  it("writes the built-in records once, and a token for each configured secret", async () => {
+  it("AclRoutine writes the built-in records once, and a token for each initial management secret", async () => {
     const { catalog, routine, secrets } = leaderIn("dc1", "first");
     await routine.initialize();
     await routine.initialize();
@@ -41,7 +41,7 @@ describe("a leader with ACLs", () => {
     ["dc1", []],
     ["dc2", ["secret-global"]],
   ] as const)
-    it(`deletes the expired tokens that ${datacenter} owns, and then rests`, async () => {
+    it(`AclRoutine deletes the expired tokens that ${datacenter} owns and leaves no timer`, async () => {
       const { clock, routine, write, secrets } = leaderIn(datacenter);
       routine.start();
       await write(putToken("global", { expires: clock.wall() + 200_000 }));
@@ -54,7 +54,7 @@ describe("a leader with ACLs", () => {
       assert.deepEqual([secrets(), clock.pending], [left, 0]);
     });
 
-  it("deletes nothing after it has resigned", async () => {
+  it("AclRoutine deletes no expired tokens after it is stopped", async () => {
     const { clock, routine, write, secrets } = leaderIn("dc1");
     await write(putToken("a", { expires: clock.wall() }));
     routine.start();
@@ -64,7 +64,7 @@ describe("a leader with ACLs", () => {
     assert.equal(secrets().length, 2);
   });
 
-  it("spares replicated tokens when a secondary datacenter deletes its auth method", async () => {
+  it("deleting an auth method in a secondary datacenter keeps its replicated global tokens", async () => {
     const { write, secrets } = leaderIn("dc2");
     await write(putAuthMethod("m"));
     await write(putToken("global", { authMethod: "m" }));
@@ -73,7 +73,7 @@ describe("a leader with ACLs", () => {
     assert.deepEqual(secrets(), ["secret-global"]);
   });
 
-  it("stores no global token of a login that the deletion of its auth method overtook", async () => {
+  it("the catalog does not store a login's global token if the auth method was deleted first", async () => {
     const { write, secrets } = leaderIn("dc1");
     await write({ ...putToken("late", { authMethod: "deleted" }), index: 0 } as Command);
     await write(putToken("replicated", { authMethod: "elsewhere" }));

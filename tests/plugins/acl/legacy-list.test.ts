@@ -5,7 +5,7 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { Rig } from "../../core/agent/acl/rig.ts";
 
 describe("the list of legacy tokens", () => {
-  it("is picked from many tokens in turns", async () => {
+  it("listLegacy finds a legacy ACL token among 2,000 tokens without reading them all at once", async () => {
     const { store, clock, catalog } = new Rig();
     const tokens = Array.from({ length: 2000 }, (_, at) =>
       putToken(`id-${at}`, { secret: `s${at}`, ...(at === 7 && { legacy: { type: "client", rules: "" } }) }),

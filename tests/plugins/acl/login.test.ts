@@ -51,7 +51,7 @@ describe("a login with a JWT", () => {
   const config = { JWTValidationPubKeys: [issuer.pem], ClaimMappings: { sub: "name" }, ListClaimMappings: { groups: "groups" } };
 
   for (const algorithm of ["RS256", "PS256", "ES256", "ES384", "ES512", "EdDSA"]) {
-    it(`verifies ${algorithm}, unless the method names other algorithms`, async () => {
+    it(`JWT login verifies ${algorithm} unless JWTSupportedAlgs excludes it`, async () => {
       const { pem, sign } = await testIssuer(algorithm);
       const method = methodOf("jwt", { JWTValidationPubKeys: [stranger.pem, pem] });
       await method.check();
@@ -63,7 +63,7 @@ describe("a login with a JWT", () => {
     });
   }
 
-  it("refuses forgeries, and fetches nothing that they name", async () => {
+  it("JWT login rejects forged tokens and fetches no URL from their headers", async () => {
     const { bind, requests } = methodOf("jwt", config);
     const [header, payload, signature] = (await issuer.sign(valid)).split(".");
     const forgeries = {
@@ -78,7 +78,7 @@ describe("a login with a JWT", () => {
     assert.deepEqual(requests, []);
   });
 
-  it("gives each of several bearers only its own bindings (CVE-2023-3518)", async () => {
+  it("JWT login gives each concurrent bearer token only its own bindings (CVE-2023-3518)", async () => {
     const { services } = methodOf("jwt", config);
     const rules = [
       ruleOf({ selector: "value.name == ann", bindName: "ann" }),
@@ -92,21 +92,21 @@ describe("a login with a JWT", () => {
     assert.deepEqual(bound, [["ann"], ["bob", "ops"], [], []]);
   });
 
-  it("applies no rule with a pattern to a bearer who lacks the claim, although Consul does", async () => {
+  it("JWT login skips a binding rule whose `matches` selector names a missing claim, unlike Consul", async () => {
     const { services } = methodOf("jwt", { ...config, ...selectorMappings });
     const rules = [ruleOf({ selector: 'value.lacks matches "^x$"' })];
     assert.deepEqual(await services(issuer.sign({ ...valid, ...selectorClaims }), rules), []);
   });
 
   for (const [selector, isSelected] of selectorCases) {
-    it(`${isSelected ? "applies" : "does not apply"} the rule ${selector}`, async () => {
+    it(`JWT login ${isSelected ? "applies" : "does not apply"} the binding rule with selector ${selector}`, async () => {
       const { services } = methodOf("jwt", { ...config, ...selectorMappings });
       const bound = await services(issuer.sign({ ...valid, ...selectorClaims }), [ruleOf({ selector })]);
       assert.deepEqual(bound, isSelected ? ["web"] : []);
     });
   }
 
-  it("is denied if a stored selector is not valid, and names the rule but not the selector", async () => {
+  it("JWT login fails on an invalid stored selector, naming the binding rule but not the selector", async () => {
     for (const selector of ["serviceaccount.name == private", "private =="]) {
       const rules = [ruleOf(), ruleOf({ id: "r2", selector, bindType: "role", bindName: "denials" })];
       await assert.rejects(methodOf("jwt", config).bind(issuer.sign(valid), rules), {
@@ -115,12 +115,12 @@ describe("a login with a JWT", () => {
     }
   });
 
-  it("fills in nothing for the variable of a missing claim", async () => {
+  it("JWT login interpolates a missing claim into a bind name as an empty string", async () => {
     const rules = [ruleOf({ bindName: `web${variable("value.name")}` })];
     assert.deepEqual(await methodOf("jwt", config).services(issuer.sign(valid), rules), ["web"]);
   });
 
-  it("binds every type of target once", async () => {
+  it("JWT login supports every bind type and removes duplicate bindings", async () => {
     const name = variable("value.name");
     const rules = ["service", "service", "node", "role", "policy"].map((bindType) => ruleOf({ bindType, bindName: name }));
     rules.push(ruleOf({ bindType: "templated-policy", bindName: "builtin/node", bindVariable: name }));
@@ -133,14 +133,14 @@ describe("a login with a JWT", () => {
     });
   });
 
-  it("refuses claims that would become another name, or a rule", async () => {
+  it("JWT login rejects claim values that would turn into another name or inject an ACL rule", async () => {
     for (const sub of ["", '" { policy = "write" }', "web\n", "\u212aafka", variable("value.name"), 2 ** 60]) {
       const bound = methodOf("jwt", config).bind(issuer.sign({ ...valid, sub }), [ruleOf({ bindName: variable("value.name") })]);
       await assert.rejects(bound, /is invalid|too large/, String(sub));
     }
   });
 
-  it("lets no bearer escape a rule that restricts it by making the selector too costly", async () => {
+  it("JWT login fails instead of skipping a binding rule whose selector is too costly to evaluate", async () => {
     const rules = [
       ruleOf(),
       ruleOf({ selector: 'value.name matches "1.{0,60}0.{20}guest$|^guest"', bindType: "role", bindName: "denials" }),
@@ -151,12 +151,12 @@ describe("a login with a JWT", () => {
     await assert.rejects(bind(`${noise}${"0".repeat(21)}guest`), /cannot evaluate the selector/);
   });
 
-  it("shows unauthenticated callers no credential in the address of the keys", async () => {
+  it("JWT login errors omit the credentials in JWKSURL", async () => {
     const { bind } = methodOf("jwt", { JWKSURL: "https://ann:password@id.test/keys?key=password" });
     await assert.rejects(bind("a.b.c"), { message: 'fetching keys: "https://id.test/keys" answered with status 404' });
   });
 
-  it("follows the keys of a JWKS, and lets no forgery flood their issuer", async () => {
+  it("JWT login follows JWKS key rotation and rate-limits the refetches caused by unknown keys", async () => {
     const published = { keys: [issuer.jwk] };
     const { bind, clock, requests } = methodOf(
       "jwt",
@@ -177,7 +177,7 @@ describe("a login with a JWT", () => {
     await assert.rejects(bind(issuer.sign(valid)), /no known key/);
   });
 
-  it("discovers the keys of an issuer, and demands its name and TLS", async () => {
+  it("JWT login finds keys by OIDC discovery and requires a matching issuer and TLS", async () => {
     const iss = "https://id.test";
     const discovering = (more: object) =>
       methodOf(
@@ -206,7 +206,7 @@ describe("a login with a Kubernetes service account", () => {
       "https://k8s.test/api/v1/namespaces/shop/serviceaccounts/cart": { metadata: { annotations } },
     });
 
-  it("passes only so many bad bearers on to the API server", async () => {
+  it("Kubernetes login rate-limits TokenReview requests for invalid bearer tokens", async () => {
     const { bind, requests, clock } = reviewing({ authenticated: false });
     for (let times = 0; times < 100; times++) bind("a.b.c", rules).catch(() => {});
     await clock.advance(0);
@@ -214,7 +214,7 @@ describe("a login with a Kubernetes service account", () => {
     assert.ok(requests.length >= 40 && requests.length <= 61, `${requests.length}`);
   });
 
-  it("has the API server review the bearer", async () => {
+  it("Kubernetes login sends the bearer token to the API server in a TokenReview", async () => {
     const { services, check, requests } = reviewing({ authenticated: true, user });
     await check();
     assert.deepEqual(await services("a.b.c", rules), ["cart"]);
@@ -225,12 +225,12 @@ describe("a login with a Kubernetes service account", () => {
     );
   });
 
-  it("takes the name from the annotation", async () => {
+  it("Kubernetes login takes the service name from the service account's annotation", async () => {
     const { services } = reviewing({ authenticated: true, user }, { "consul.hashicorp.com/service-name": "basket" });
     assert.deepEqual(await services("a.b.c", rules), ["basket"]);
   });
 
-  it("refuses all but an authenticated service account", async () => {
+  it("Kubernetes login rejects anything but an authenticated service account", async () => {
     const others = ["admin", "system:node:shop:cart", "system:serviceaccount:shop:../secrets"].map((username) => ({
       authenticated: true,
       user: { username },
@@ -245,7 +245,7 @@ describe("a login with a Kubernetes service account", () => {
     }
   });
 
-  it("takes no setting for the name of a file (CVE-2026-2808)", async () => {
+  it("the Kubernetes auth method treats no setting as a file path (CVE-2026-2808)", async () => {
     for (const key of ["CACert", "ServiceAccountJWT", "token_path", "CACertFile"]) {
       const { check, requests } = methodOf("kubernetes", { ...config, [key]: "/etc/passwd" });
       await assert.rejects(check(), /Invalid Auth Method/, key);

@@ -36,7 +36,7 @@ async function callAll(config: Record<string, unknown>): Promise<readonly (reado
 }
 
 describe("the RPC methods of ACL", () => {
-  it("serve an unknown token on the open ones alone, although the server's default token may do everything", async () => {
+  it("only the open ACL RPC methods serve an unknown token, even with a management default token", async () => {
     const served = (await callAll(aclConfig)).filter(([, error]) => error === "");
     assert.deepEqual(served.map(([{ name, needs }]) => `${name} ${needs}`).sort(), [
       "ACL.Get open",
@@ -44,22 +44,22 @@ describe("the RPC methods of ACL", () => {
     ]);
   });
 
-  it("all say in Consul's words that ACLs are off", async () => {
+  it('every ACL RPC method returns "ACL support disabled" when ACLs are off', async () => {
     const outcomes = await callAll({});
     for (const method of ["ACL.TokenRead", "ACL.PolicyResolve"]) assert.ok(outcomes.some(([{ name }]) => name === method));
     assert.deepEqual([...new Set(outcomes.map(([, error]) => error))], ["ACL support disabled"]);
   });
 });
 
-describe("an agent without the plugin", () => {
+describe("an agent without the acl plugin", () => {
   const parts = { createRuntime, plugins: [httpPlugin] };
 
-  it("does not start with ACLs enabled", async () => {
+  it("an agent without the acl plugin does not start with ACLs enabled", async () => {
     const starting = createEmbeddedAgent(parts, { listen: "none", config: aclConfig });
     await assert.rejects(starting, { code: "config-invalid", message: /acl.enabled, which needs the plugin "acl"/ });
   });
 
-  it("answers 501 on the plugin's paths", async () => {
+  it("an agent without the acl plugin returns 501 on the ACL routes", async () => {
     const agent = await createEmbeddedAgent(parts, { listen: "none" });
     try {
       for (const path of ["/v1/acl/tokens", "/v1/internal/acl/authorize"]) assert.equal((await agent.fetch(path)).status, 501);

@@ -82,7 +82,7 @@ function twoDatacenters(replicatesTokens = true) {
 }
 
 describe("ACL replication", () => {
-  it("keeps links alive, writes the anonymous token last, and writes nothing twice (CVE-2020-25201)", async () => {
+  it("ACL replication writes each change once, in link order, the anonymous token last (CVE-2020-25201)", async () => {
     const { change, primary } = twoDatacenters();
     const first = [
       putToken(anonymous.accessor),
@@ -100,11 +100,11 @@ describe("ACL replication", () => {
     assert.equal(primary.waiting.length, 3);
   });
 
-  it("copies no token unless it is told to", async () => {
+  it("ACL replication copies no tokens when token replication is off", async () => {
     assert.equal(await twoDatacenters(false).change(putPolicy("p"), putToken("t")), "+p");
   });
 
-  it("follows policies that have swapped their names", async () => {
+  it("ACL replication handles two policies that have swapped names", async () => {
     const { change, catalog } = twoDatacenters();
     await change(putPolicy("a"), putPolicy("b"));
     await change(putPolicy("a", { name: "x" }), putPolicy("b", { name: "a" }), putPolicy("a", { name: "b" }));
@@ -114,14 +114,14 @@ describe("ACL replication", () => {
     );
   });
 
-  it("leaves the local tokens of both sides alone", async () => {
+  it("ACL replication neither copies nor overwrites local tokens", async () => {
     const { change, catalog, tokens } = twoDatacenters();
     apply(catalog, putToken("ours", { isLocal: true }));
     await change(putToken("theirs", { isLocal: true }), putToken("ours", { secret: "usurper" }), putToken("t"));
     assert.deepEqual(tokens(), ["ours secret-ours", "t secret-t"]);
   });
 
-  it("never stores a hidden secret, but still changes and revokes tokens", async () => {
+  it("ACL replication never stores a redacted secret, but still updates and deletes tokens", async () => {
     const { change, primary, tokens, replicator } = twoDatacenters();
     await change(putToken("kept"), putToken("revoked"));
     primary.hidesSecrets = true;
@@ -130,7 +130,7 @@ describe("ACL replication", () => {
     assert.match(replicator.status()?.lastErrorMessage ?? "", /acl = "write"/);
   });
 
-  it("notices changes that the hash does not cover", async () => {
+  it("ACL replication detects token changes that the hash does not cover", async () => {
     const { change, primary, tokens } = twoDatacenters();
     for (const version of [1, 2]) {
       apply(primary.catalog, putToken("remade", { hash: "same", secret: `s${version}`, created: version }));
@@ -140,7 +140,7 @@ describe("ACL replication", () => {
     assert.deepEqual(tokens(), ["remade s2", "unhashed secret-unhashed d2"]);
   });
 
-  it("keeps its copy through an outage, catches up, and ends with the leadership", async () => {
+  it("ACL replication keeps its data during an outage of the primary, catches up, and stops cleanly", async () => {
     const { change, primary, clock, replicator } = twoDatacenters();
     await change(putToken("t"));
     primary.isDown = true;
@@ -152,7 +152,7 @@ describe("ACL replication", () => {
     assert.deepEqual([await change(putToken("u")), clock.pending], ["", 0]);
   });
 
-  it("uses the bootstrap up, so that no unauthenticated caller takes over a datacenter that becomes the primary", async () => {
+  it("ACL replication marks the ACL bootstrap as done, so a promoted secondary cannot be taken over", async () => {
     const { change, catalog, tokens } = twoDatacenters();
     await change(putToken(anonymous.accessor));
     assert.notEqual(catalog.evaluate({ kind: "aclResetIndex" }).answer, 0);

@@ -33,12 +33,12 @@ function find(endpoint: string, httpClient = runtime.httpClient): Promise<readon
   return openSource(entryAt(endpoint), [], context).find(new CancelSource());
 }
 
-describe("the keys of Atlas", () => {
+describe("the atlas_* settings", () => {
   const load = (hcl: string, env = {}, validateOnly = false) =>
     loadConfig({ ...emptySources, devMode: true, validateOnly, fragments: [hcl] }, new FakeHost({ env }));
   const joining = 'atlas_join = true atlas_infrastructure = "me/a"';
 
-  it("become an entry of retry_join, and win over the environment", async () => {
+  it("the atlas_* settings become a retry_join entry and override the environment", async () => {
     const env = { ATLAS_TOKEN: "outer", ATLAS_ENDPOINT: "outer:1" };
     assert.deepEqual((await load(`${joining} retry_join = ["a"]`, env)).retryJoin, ["a", entryAt("outer:1", "outer")]);
     assert.deepEqual((await load(`${joining} atlas_token = "t" atlas_endpoint = "e"`, env)).retryJoin, [entryAt("e", "t")]);
@@ -47,7 +47,7 @@ describe("the keys of Atlas", () => {
     assert.match(idle.warnings.join(), /no effect without -atlas-join/);
   });
 
-  it("may have an address template in the endpoint", async () => {
+  it("atlas_endpoint accepts an address template", async () => {
     const at = (name: string) =>
       load(
         `${joining} atlas_token = "t" atlas_endpoint = "{{ GetAllInterfaces | include \`name\` \`${name}\` | attr \`address\` }}:1"`,
@@ -56,7 +56,7 @@ describe("the keys of Atlas", () => {
     await assert.rejects(at("none"), /atlas_endpoint: .* must find one address/);
   });
 
-  it("say what is missing, but validate without the agent's environment", async () => {
+  it("atlas_join reports each missing setting, but passes validation without environment variables", async () => {
     await assert.rejects(load("atlas_join = true"), /needs a name/);
     await assert.rejects(load(joining), /consul rendezvous token create me\/a\n.*-atlas-endpoint=http/s);
     await assert.rejects(load(joining, { ATLAS_ENDPOINT: "ftp://e" }), /must be a URL/);
@@ -65,27 +65,31 @@ describe("the keys of Atlas", () => {
   });
 });
 
-describe("the provider atlas", () => {
-  it("says so if an endpoint without http:// serves no TLS", async () => {
+describe("provider=atlas", () => {
+  it("provider=atlas reports that an endpoint without a scheme does not serve TLS", async () => {
     await using plain = await serve(() => Response.json({}));
     await assert.rejects(find(new URL(plain.url).host), /"https:.*the other side does not speak TLS$/);
   });
 
   const lies: readonly (readonly [string, () => Response, RegExp])[] = [
     ["a web page", () => new Response("<html>"), /not a rendezvous server/],
-    ["other JSON", () => Response.json({ addresses: "10.0.0.1" }), /has no addresses/],
-    ["a command", () => Response.json({ addresses: ["provider=exec command=reboot"] }), /not HOST or HOST:PORT/],
-    ["a flood", () => Response.json({ addresses: Array(20_000).fill("10.0.0.1") }), /not a rendezvous server/],
+    ["JSON of the wrong shape", () => Response.json({ addresses: "10.0.0.1" }), /has no addresses/],
+    [
+      "a provider entry as an address",
+      () => Response.json({ addresses: ["provider=exec command=reboot"] }),
+      /not HOST or HOST:PORT/,
+    ],
+    ["20,000 addresses", () => Response.json({ addresses: Array(20_000).fill("10.0.0.1") }), /not a rendezvous server/],
     ["a redirect", () => new Response(null, { status: 307, headers: { location: "/elsewhere" } }), /status 307/],
     ["the token in an error", () => Response.json({ error: "bad\ns3cret" }, { status: 401 }), /bad hidden \(status 401\)/],
   ];
   for (const [name, answer, error] of lies)
-    it(`reports a rendezvous server that answers with ${name}`, async () => {
+    it(`provider=atlas reports an error when the rendezvous server returns ${name}`, async () => {
       await using liar = await serve(answer);
       await assert.rejects(find(liar.url), error);
     });
 
-  it("gives up on a rendezvous server that is silent for 10 s", async () => {
+  it("provider=atlas times out after 10s without a response from the rendezvous server", async () => {
     const clock = new VirtualClock();
     await using slow = await serve(() => new Promise(() => void clock.advance(10_000)));
     const client = createHttpClient({
@@ -97,7 +101,7 @@ describe("the provider atlas", () => {
     await assert.rejects(find(slow.url, client), /Timeout|deadline/);
   });
 
-  it("renews in time, backs off with one warning, and bounds the lease that it is told", async () => {
+  it("provider=atlas renews its lease in time, backs off with one warning, and clamps the lease time", async () => {
     const [clock, stop] = [new VirtualClock(), new AbortController()];
     const leases = [30_000, null, null, null, -5, 1e15, 30_000];
     const [asked, changed, logged]: [number[], number[], string[]] = [[], [], []];
@@ -125,7 +129,7 @@ describe("the provider atlas", () => {
     assert.deepEqual([changed, logged, clock.pending], [[17, 18, 318], ["info", "warn", "info"], 0]);
   });
 
-  it("joins the servers of two datacenters in the WAN pool alone", async () => {
+  it("provider=atlas joins the servers of two datacenters only in the WAN pool", async () => {
     const adminToken = "a".repeat(16);
     await using host = await serve((await createRendezvous({ storage: memoryStorage(), adminToken, audit: () => {} })).fetch);
     const creation = { method: "POST", headers: { authorization: `Bearer ${adminToken}` }, body: '{"infrastructure":"me/a"}' };

@@ -71,7 +71,7 @@ const at = (n: number): string => `10.0.0.${n}:8301`;
 const agent = (n: number): StringMap => ({ pool: "lan", datacenter: "dc1", node: `n${n}`, address: at(n), role: "client" });
 
 const cases: Record<string, (visitor: Visitor, subject: Subject) => Promise<void>> = {
-  async "keeps infrastructures, datacenters and pools apart"(visitor) {
+  async "the rendezvous server separates addresses by infrastructure, datacenter and gossip pool"(visitor) {
     const [{ token }, other] = [await visitor.create(), await visitor.create("me/ab")];
     await visitor.register(token, 1);
     await visitor.register(token, 2, { datacenter: "dc2" });
@@ -83,7 +83,7 @@ const cases: Record<string, (visitor: Visitor, subject: Subject) => Promise<void
     assert.deepEqual((await visitor.find(other.token, { infrastructure: "me/ab" })).addresses, [at(3)]);
   },
 
-  async "refuses missing, forged and foreign tokens alike"(visitor) {
+  async "the rendezvous server returns the same 401 for missing, forged and other infrastructures' tokens"(visitor) {
     const [{ token, id }, other] = [await visitor.create(), await visitor.create("me/b")];
     const refused = await visitor.find(token, { infrastructure: "no/such" });
     assert.equal(refused.status, 401);
@@ -94,7 +94,7 @@ const cases: Record<string, (visitor: Visitor, subject: Subject) => Promise<void
     assert.deepEqual((await visitor.find(token)).addresses, []);
   },
 
-  async "lets only the admin at the tokens"(visitor) {
+  async "the rendezvous server requires the admin token to list, create or revoke tokens"(visitor) {
     const { token, id } = await visitor.create();
     for (const wrong of ["", token]) {
       assert.equal((await visitor.send("GET", "/v1/%61dmin/tokens", wrong)).status, 401);
@@ -106,7 +106,7 @@ const cases: Record<string, (visitor: Visitor, subject: Subject) => Promise<void
     ]);
   },
 
-  async "trades a join code for one token, which neither the answer nor the records show"(visitor, subject) {
+  async "the rendezvous server redeems a join code for one token, never sent or stored in plaintext"(visitor, subject) {
     const [web, issuer] = [crypto as WebCrypto, { kind: "rendezvous", url: "https://meet" } as const];
     const { secret, keys } = await createCode(web, issuer);
     const deposit = await sealDeposit(web, secret, { datacenter: "dc1", gossipKey: "the key" });
@@ -129,7 +129,7 @@ const cases: Record<string, (visitor: Visitor, subject: Subject) => Promise<void
     assert.equal(await redeem(own), "expired");
   },
 
-  async "ends a lease in time if the clock is set back"(visitor) {
+  async "the rendezvous server expires a lease on time when the wall clock is set back"(visitor) {
     const { token } = await visitor.create();
     await visitor.register(token, 1);
     visitor.now -= 500_000;
@@ -138,7 +138,7 @@ const cases: Record<string, (visitor: Visitor, subject: Subject) => Promise<void
     assert.deepEqual((await visitor.find(token)).addresses, []);
   },
 
-  async "ends and deletes a lease that is not renewed"(visitor, subject) {
+  async "the rendezvous server expires and deletes a lease that is not renewed"(visitor, subject) {
     const { token } = await visitor.create();
     for (const n of [1, 2]) await visitor.register(token, n);
     visitor.now += 59_999;
@@ -150,7 +150,7 @@ const cases: Record<string, (visitor: Visitor, subject: Subject) => Promise<void
     assert.equal((await subject.inspect()).stored.filter(([key]) => key.startsWith("leases/")).length, 1);
   },
 
-  async "keeps tokens, leases and revocations over a restart"(visitor, subject) {
+  async "the rendezvous server keeps tokens, leases and revocations across a restart"(visitor, subject) {
     const [kept, revoked] = [await visitor.create(), await visitor.create()];
     await visitor.register(kept.token, 1);
     await visitor.register(revoked.token, 2, { node: "n1" });
@@ -162,7 +162,7 @@ const cases: Record<string, (visitor: Visitor, subject: Subject) => Promise<void
     assert.equal((await visitor.admin("DELETE", `/${revoked.id}`)).status, 404);
   },
 
-  async "audits each join once, and keeps no secret"(visitor, subject) {
+  async "the rendezvous server audits each join once and neither logs nor stores a token's secret"(visitor, subject) {
     const { token, id } = await visitor.create();
     for (const address of [at(1), at(1), at(9)]) await visitor.register(token, 1, { address });
     await visitor.find(`${token}0`);
@@ -173,7 +173,7 @@ const cases: Record<string, (visitor: Visitor, subject: Subject) => Promise<void
     assert.ok(!JSON.stringify([audit, stored]).includes(token.slice(-20)));
   },
 
-  async "names the field that is wrong, and refuses a large body"(visitor) {
+  async "the rendezvous server names an invalid field with 400 and rejects a large body with 413"(visitor) {
     const { token } = await visitor.create();
     const addresses = ["example.com:1", "10.0.0.1", "10.0.0.1:65536", "10.0.0.256:1", "[10.0.0.1]:1", "provider=exec", 7];
     for (const fields of [
@@ -190,7 +190,7 @@ const cases: Record<string, (visitor: Visitor, subject: Subject) => Promise<void
     assert.equal((await visitor.register(token, 1, { padding: "x".repeat(8192) })).status, 413);
   },
 
-  async "holds its bounds against simultaneous requests, and names servers first"(visitor) {
+  async "the rendezvous server enforces its lease and token limits under concurrency and lists servers first"(visitor) {
     const { token } = await visitor.create();
     const refusedOf = async (length: number, send: (n: number) => Promise<Answer>): Promise<number> =>
       (await Promise.all(Array.from({ length }, (_, n) => send(n)))).filter(({ status }) => status === 409).length;
@@ -203,7 +203,7 @@ const cases: Record<string, (visitor: Visitor, subject: Subject) => Promise<void
     assert.deepEqual([addresses.length, addresses[0]], [16, at(99)]);
   },
 
-  async "limits the rate of each network, also when the clock is set back"(visitor) {
+  async "the rendezvous server rate-limits each IPv6 network, even when the wall clock is set back"(visitor) {
     const statusFrom = async (from: string): Promise<number> => {
       visitor.from = from;
       return (await visitor.send("GET", "/v1/health", "")).status;

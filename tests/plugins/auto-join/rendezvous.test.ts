@@ -55,7 +55,7 @@ describe("the rendezvous server", () => {
   const headers = { authorization: `Bearer ${suiteOptions.adminToken}` };
   const creation = (): Request => new Request(url, { method: "POST", headers, body: '{"infrastructure":"me/a"}' });
 
-  it("sheds writes while its storage hangs, and acknowledges none that fails", async () => {
+  it("the rendezvous server returns 503 when its write queue is full and 500 when a write fails", async () => {
     let fail = (): void => {};
     const written = new Promise<void>((resolve) => (fail = resolve));
     const storage = { ...memoryStorage(), put: () => written.then(() => Promise.reject(new Error("disk full"))) };
@@ -72,7 +72,7 @@ describe("the rendezvous server", () => {
     assert.equal((await fetch(creation())).status, 201);
   });
 
-  it("revokes a token while its queue of writes has no room", async () => {
+  it("the rendezvous server revokes a token even when its write queue is full", async () => {
     const options = { ...suiteOptions, storage: memoryStorage(), audit: () => {} };
     const { id } = (await (await (await createRendezvous(options)).fetch(creation())).json()) as StringMap;
     const { fetch } = await createRendezvous({ ...options, limits: { waitingWritesMax: 0 } });
@@ -80,7 +80,7 @@ describe("the rendezvous server", () => {
     assert.equal((await fetch(new Request(`${url}/${id}`, { method: "DELETE", headers }))).status, 200);
   });
 
-  it("keeps no token of a failed redemption, and no answer of a half-removed join code", async () => {
+  it("the rendezvous server keeps no token of a failed redemption and no response of a deleted join code", async () => {
     const disk = memoryStorage();
     let isFull = true;
     const put = (key: string, value: string) =>
@@ -104,7 +104,7 @@ describe("the rendezvous server", () => {
     assert.equal(await count("answers/"), 0);
   });
 
-  it("has no admin without an admin token, and refuses a weak one", async () => {
+  it("the rendezvous server disables its admin API without an admin token and rejects a short one", async () => {
     const options = { storage: memoryStorage(), audit: () => {} };
     assert.equal((await (await createRendezvous(options)).fetch(new Request(url))).status, 401);
     for (const adminToken of ["", "short"]) await assert.rejects(createRendezvous({ ...options, adminToken }), /16 to 512/);

@@ -42,8 +42,8 @@ async function joining(provider: Omit<DiscoveryProvider, "name">, settings: obje
 
 const never = () => new Promise<never>(() => {});
 
-describe("a provider", () => {
-  it("is asked ever more seldom while it finds nothing, and no more after the join", async () => {
+describe("retry_join with a discovery provider", () => {
+  it("retry_join backs off while a provider finds nothing and stops calling it after the join", async () => {
     let [calls, found] = [0, [] as string[]];
     const { clock, joined, error } = await joining({ discover: () => (++calls > 0 ? found : []) });
     await clock.advance(29_000);
@@ -55,17 +55,21 @@ describe("a provider", () => {
 
   for (const [fault, discover, message] of [
     ["throws", () => assert.fail("no\n\x1b[2Jluck"), /^provider=mine: no \[2Jluck$/],
-    ["throws a value without text", () => Promise.reject(Object.create(null)), /cannot be shown/],
-    ["returns no list", () => "10.0.0.1", /must return a list .* but returned string/],
-    ["returns no addresses", () => ["a b", "provider=exec", "a:0", "a:65536", "[x]", "../x", 7], /7 of 7 items .* such as "a b"/],
+    ["throws an unprintable value", () => Promise.reject(Object.create(null)), /cannot be shown/],
+    ["does not return an array", () => "10.0.0.1", /must return a list .* but returned string/],
+    [
+      "returns only invalid addresses",
+      () => ["a b", "provider=exec", "a:0", "a:65536", "[x]", "../x", 7],
+      /7 of 7 items .* such as "a b"/,
+    ],
   ] as const)
-    it(`that ${fault} is named, and nothing is joined`, async () => {
+    it(`retry_join reports an error and joins nothing when a provider ${fault}`, async () => {
       const { joined, error } = await joining({ discover: discover as never });
       assert.match(error(), message);
       assert.deepEqual(joined, []);
     });
 
-  it("that hangs is given up, and holds up no other address", async () => {
+  it("retry_join times out a hanging provider after 30s and joins other addresses meanwhile", async () => {
     const signals: AbortSignal[] = [];
     const discover = (_options: unknown, signal: AbortSignal) => (signals.push(signal) > 0 ? never() : []);
     const { clock, joined, error } = await joining({ discover }, { retry_join: ["provider=mine", "10.0.0.9"] });
@@ -79,7 +83,7 @@ describe("a provider", () => {
     ["hangs while a server has found only itself", never, ["10.0.0.1"]],
     ["has found other servers", () => ["10.0.0.2", "10.0.0.3"], []],
   ] as const)
-    it(`that ${fault} does not hide an address that listens later`, async () => {
+    it(`retry_join keeps retrying a static address when a provider ${fault}`, async () => {
       const down = new Set(["10.0.0.7"]);
       const settings = { server: true, retry_join: ["provider=mine", ...down, ...others] };
       const { clock, joined } = await joining({ discover }, settings, down);
@@ -89,7 +93,7 @@ describe("a provider", () => {
       assert.deepEqual(joined.at(-1), ["10.0.0.7"]);
     });
 
-  it("that is given up after another address has answered causes no retry", async () => {
+  it("retry_join does not retry a provider that times out after another address was joined", async () => {
     const down = new Set(["10.0.0.7"]);
     const { clock, joined, lines } = await joining({ discover: never }, { retry_join: ["provider=mine", ...down] }, down);
     down.clear();
@@ -98,7 +102,7 @@ describe("a provider", () => {
     assert.doesNotMatch(lines.join(), /will retry/);
   });
 
-  it("that is slow, and finds a server only later, leads to it before the next announced attempt", async () => {
+  it("retry_join joins a server that a slow provider finds later without waiting for retry_interval", async () => {
     let answer = (_found: string[]): void => {};
     const { clock, joined } = await joining({ discover: () => new Promise<string[]>((resolve) => (answer = resolve)) });
     for (const found of [[], ["10.0.0.9"]]) {
@@ -109,13 +113,13 @@ describe("a provider", () => {
     assert.deepEqual(joined, [["10.0.0.9"]]);
   });
 
-  it("shows no secret that a server quotes from a URL, or in another spelling", async () => {
+  it("auto-join provider errors redact secrets in URLs, whether percent-encoded or not", async () => {
     const discover = () => assert.fail("Cannot GET x://me:p@ss@host/a?v=1&sig=ab%2Fcd&t=to%2Bken: bad ab/cd");
     const { error } = await joining({ discover }, { retry_join: ["provider=mine url=x://host/a?v=1&sig=ab%2Fcd token=to+ken"] });
     assert.equal(error(), "provider=mine: Cannot GET x://hidden@host/a?v=1&sig=hidden&t=hidden: bad hidden");
   });
 
-  it("that returns a million addresses leads to few joins", async () => {
+  it("retry_join tries only 16 addresses when a provider returns a million", async () => {
     const { joined, lines } = await joining({
       discover: () => Array.from({ length: 1e6 }, (_, at) => (at < 2000 ? `n${at}` : "")),
     });
@@ -123,7 +127,7 @@ describe("a provider", () => {
     assert.ok(lines.includes("provider=mine: found 1000000 addresses; only the first 1000 are used"));
   });
 
-  it("gets only the keys that it declares, and its errors show no secret", async () => {
+  it("auto-join validates options against the provider's declared keys and redacts secrets in errors", async () => {
     const keys = {
       pin: { help: "The PIN.", required: true, secret: true },
       type: { help: "", oneOf: ["v4", "v6"], default: "v4" },
@@ -139,7 +143,7 @@ describe("a provider", () => {
       await assert.rejects(joining({ keys, discover }, { start_join: [`provider=${entry}`] }), { message });
   });
 
-  it("that reports changes has new addresses joined, at most once a second, until the agent stops", async () => {
+  it("retry_join joins new addresses from a provider's watch, rate-limited, until the agent stops", async () => {
     const found = ["10.0.0.9:8301"];
     const watches: { changed: () => void; signal: AbortSignal }[] = [];
     const { clock, joined, joins } = await joining({

@@ -25,13 +25,13 @@ function problem(...args: string[]): string {
   return result.kind === "invalid" ? result.message : result.kind;
 }
 
-describe("flags", () => {
-  it("a value follows its flag, after = or as the next word, behind one dash or two", () => {
+describe("parseFlags", () => {
+  it("parseFlags accepts `-name value` and `-name=value`, with one dash or two", () => {
     for (const args of [["-name", "v"], ["-name=v"], ["--name", "v"], ["--name=v"]])
       assert.equal(parsed(...args).values.name, "v");
   });
 
-  it("the next word is the value, whatever it looks like", () => {
+  it("parseFlags takes the next argument as the value even if it looks like a flag", () => {
     assert.equal(parsed("-name", "-on").values.name, "-on");
     assert.equal(parsed("-name", "--").values.name, "--");
     assert.equal(parsed("-name", "a=b").values.name, "a=b");
@@ -40,27 +40,27 @@ describe("flags", () => {
     assert.equal(parsed("-n", "-5").values.n, -5);
   });
 
-  it("a boolean never takes the next word", () => {
+  it("parseFlags never takes the next argument as the value of a boolean flag", () => {
     assert.deepEqual([parsed("-on", "false").values.on, parsed("-on", "false").positional], [true, ["false"]]);
     assert.equal(parsed("-loud=false").values.loud, false);
     assert.equal(parsed("-on=T").values.on, true);
   });
 
-  it("the first word that is no flag ends the flags, and -- is swallowed", () => {
+  it("parseFlags stops at the first positional argument or at `--`, which it drops", () => {
     assert.deepEqual(parsed("-on", "a", "-name", "v").positional, ["a", "-name", "v"]);
     assert.deepEqual(parsed("-on", "--", "-name", "v").positional, ["-name", "v"]);
     assert.deepEqual(parsed("-", "-on").positional, ["-", "-on"]);
     assert.deepEqual(parsed("", "-on").positional, ["", "-on"]);
   });
 
-  it("the last of a repeated flag wins, a list keeps all, a map keeps the last of each key", () => {
+  it("parseFlags keeps a repeated flag's last value, all values of a list, and the last per map key", () => {
     assert.equal(parsed("-n=1", "-n=2").values.n, 2);
     assert.deepEqual(parsed("-tag", "a", "-tag=b").values.tag, ["a", "b"]);
     assert.deepEqual(parsed("-meta=a=1", "-meta=b==", "-meta=a=2").values.meta, { a: "2", b: "=" });
     assert.deepEqual(Object.keys(parsed("-meta=__proto__=1").values.meta), ["__proto__"]);
   });
 
-  it("what was given is told apart from what was not, in order", () => {
+  it("parseFlags records which flags were given, in order", () => {
     const { given, occurrences } = parsed("-name=x", "-on", "-tag", "a", "-tag=b");
     assert.deepEqual([...given], ["name", "on", "tag"]);
     assert.deepEqual(
@@ -69,7 +69,7 @@ describe("flags", () => {
     );
   });
 
-  it("integers are read in Go's notations, to all 64 bits", () => {
+  it("parseFlags reads 64-bit integers in Go's notations", () => {
     assert.equal(parsed("-n=0x1F").values.n, 31);
     assert.equal(parsed("-n=-0b11").values.n, -3);
     assert.equal(parsed("-n=017").values.n, 15);
@@ -78,11 +78,11 @@ describe("flags", () => {
     assert.equal(parsed("-port=-1").values.port, -1);
   });
 
-  it("durations are milliseconds", () => {
+  it("parseFlags converts a duration to milliseconds", () => {
     assert.equal(parsed("-wait=1m30.5s").values.wait, 90_500);
   });
 
-  it("errors are Go's", () => {
+  it("parseFlags returns the error messages of Go's flag package", () => {
     assert.equal(problem("-zz"), "flag provided but not defined: -zz");
     assert.equal(problem("--zz=1"), "flag provided but not defined: -zz");
     assert.equal(problem("-toString"), "flag provided but not defined: -toString");
@@ -105,7 +105,7 @@ describe("flags", () => {
     assert.equal(problem("-meta=x"), 'invalid value "x" for flag -meta: Missing "=" value in argument: x');
   });
 
-  it("-h and -help ask for help, unless a value was expected", () => {
+  it("parseFlags treats -h and -help as a help request, except as a value or positional argument", () => {
     assert.equal(problem("-h"), "help");
     assert.equal(problem("-on", "--help=1"), "help");
     assert.equal(parsed("-name", "-h").values.name, "-h");
@@ -140,7 +140,7 @@ describe("flags", () => {
     fc.string({ unit: "binary", maxLength: 8 }),
   );
 
-  it("any words give what a straightforward model of Go's rules gives", () => {
+  it("parseFlags agrees with a model of Go's flag package on random arguments", () => {
     fc.assert(
       fc.property(fc.array(word, { maxLength: 8 }), (words) => {
         const result = parseFlags(flags, words);

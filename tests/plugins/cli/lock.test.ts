@@ -126,7 +126,7 @@ function only(children: readonly Child[]): Child {
 }
 
 describe("consul lock", () => {
-  it("runs the child while it holds the lock, and leaves nothing behind", async () => {
+  it("`consul lock` runs the child while it holds the lock and deletes the key afterwards", async () => {
     const agent = await createAgentUnderTest();
     const { children, state } = lock(agent, "jobs/nightly", "./job", "now");
     await quiet();
@@ -140,7 +140,7 @@ describe("consul lock", () => {
     assert.deepEqual(await keysOf(agent), []);
   });
 
-  it("one at a time: the second runs when the first is done", async () => {
+  it("`consul lock` starts a second contender's child only after the first has exited", async () => {
     const agent = await createAgentUnderTest();
     const first = lock(agent, "a", "x");
     await quiet();
@@ -152,7 +152,7 @@ describe("consul lock", () => {
     assert.equal(second.children.length, 1);
   });
 
-  it("of a semaphore as many run as it has slots, and the next when one is done", async () => {
+  it("`consul lock -n=2` runs two children at a time and starts the third when one exits", async () => {
     const agent = await createAgentUnderTest();
     const all = [lock(agent, "-n=2", "a", "x"), lock(agent, "-n=2", "a", "y"), lock(agent, "-n=2", "a", "z")];
     await quiet();
@@ -163,7 +163,7 @@ describe("consul lock", () => {
     assert.ok(all.every(({ children }) => children.length === 1));
   });
 
-  it("who says another number of slots is refused", async () => {
+  it("`consul lock -n` fails if the limit differs from that of the existing semaphore", async () => {
     const agent = await createAgentUnderTest();
     lock(agent, "-n=2", "a", "x");
     await quiet();
@@ -173,7 +173,7 @@ describe("consul lock", () => {
     assert.equal(other.host.written.stderr, "Lock acquisition failed: semaphore limit conflict (lock: 2, local: 3)\n");
   });
 
-  it("a lock and a semaphore at one prefix are a conflict", async () => {
+  it("`consul lock` fails to take a lock on a prefix that a semaphore uses", async () => {
     const agent = await createAgentUnderTest();
     lock(agent, "-n=2", "a", "x");
     await quiet();
@@ -182,7 +182,7 @@ describe("consul lock", () => {
     assert.equal(other.host.written.stderr, "Lock acquisition failed: Existing key does not match lock use\n");
   });
 
-  it("with a timeout gives up when the time is up, and leaves no session", async () => {
+  it("`consul lock -timeout` exits with 1 after the timeout and destroys its session", async () => {
     const agent = await createAgentUnderTest();
     lock(agent, "a", "x");
     await quiet();
@@ -199,7 +199,7 @@ describe("consul lock", () => {
     assert.equal(((await sessions.json()) as unknown[]).length, 1);
   });
 
-  it("the child is told to end when the lock is lost, and made to after five seconds", async () => {
+  it("`consul lock` sends the child SIGTERM when the lock is lost, and SIGKILL after 5s", async () => {
     const agent = await createAgentUnderTest();
     const { children, state } = lock(agent, "a", "x");
     await quiet();
@@ -232,7 +232,7 @@ describe("consul lock", () => {
       return { agent, contend, deleteKeys, children: holders.map(({ children }) => only(children)) };
     }
 
-    it(`a waiter for a ${kind} whose keys are deleted starts after the former children, with a greater fence`, async () => {
+    it(`consul lock takes a deleted ${kind} after the former children exit, with a higher fencing token`, async () => {
       const { agent, contend, deleteKeys, children } = await held();
       const waiter = contend();
       await quiet();
@@ -248,7 +248,7 @@ describe("consul lock", () => {
       assert.deepEqual([new Set(fences).size, fences[0]], [limit + 1, Math.max(...fences)]);
     });
 
-    it(`a holder whose blocking read hangs still notices that its ${kind} is deleted`, async () => {
+    it(`consul lock detects the deletion of its ${kind} even if its blocking query hangs`, async () => {
       const agent = await createAgentUnderTest();
       const { children, network } = lock(agent, `-n=${limit}`, "a", "x");
       network.drops = /index=/;
@@ -261,7 +261,7 @@ describe("consul lock", () => {
       assert.deepEqual(only(children).signals, ["SIGTERM", "SIGKILL"]);
     });
 
-    it(`a waiter whose blocking read hangs still gets the ${kind}`, async () => {
+    it(`consul lock acquires a released ${kind} even if its blocking query hangs`, async () => {
       const { agent, contend, children } = await held();
       const waiter = contend();
       waiter.network.drops = /index=/;
@@ -271,7 +271,7 @@ describe("consul lock", () => {
       assert.equal(waiter.children.length, 1);
     });
 
-    it(`the release of a ${kind} is repeated when it gets no answer`, async () => {
+    it(`consul lock retries the release of a ${kind} when the request gets no response`, async () => {
       const agent = await createAgentUnderTest();
       const { children, network, state } = lock(agent, `-n=${limit}`, "a", "x");
       await quiet();
@@ -283,7 +283,7 @@ describe("consul lock", () => {
       assert.deepEqual([state.code, await keysOf(agent)], [0, []]);
     });
 
-    it(`a child is killed without a grace period when another holds its ${kind} already`, async () => {
+    it(`consul lock kills its child without a grace period when another process already holds the ${kind}`, async () => {
       const { contend, deleteKeys, children } = await held();
       await deleteKeys();
       contend();
@@ -292,7 +292,7 @@ describe("consul lock", () => {
     });
   }
 
-  it("a waiter whose session is destroyed goes on waiting with a new one", async () => {
+  it("`consul lock` keeps waiting with a new session when its session is destroyed", async () => {
     const agent = await createAgentUnderTest();
     const first = lock(agent, "a", "x");
     await quiet();
@@ -313,7 +313,7 @@ describe("consul lock", () => {
     assert.equal(waiter.children.length, 1);
   });
 
-  it("a child runs on when requests are lost until shortly before the end of the lease", async () => {
+  it("`consul lock` keeps the child running through a network outage shorter than the session TTL", async () => {
     const agent = await createAgentUnderTest();
     const { children, network } = lock(agent, "a", "x");
     await quiet();
@@ -324,7 +324,7 @@ describe("consul lock", () => {
     assert.deepEqual(only(children).signals, []);
   });
 
-  it("an interrupt ends the child and releases the lock", async () => {
+  it("`consul lock` terminates the child and releases the lock on an interrupt", async () => {
     const agent = await createAgentUnderTest();
     const { host, children, state } = lock(agent, "a", "x");
     await quiet();
@@ -337,7 +337,7 @@ describe("consul lock", () => {
     assert.deepEqual(await keysOf(agent), []);
   });
 
-  it("the session is renewed after a fifth of its lifetime", async () => {
+  it("`consul lock` renews its session after a fifth of the TTL", async () => {
     const agent = await createAgentUnderTest();
     const { asked } = lock(agent, "a", "x");
     await quiet();
@@ -354,7 +354,7 @@ describe("consul lock", () => {
     [["-child-exit-code", "a", "x"], 2, "Error running handler: exit status 3\n"],
     [["a", "x"], 0, "Error running handler: exit status 3\n"],
   ] as const)
-    it(`consul lock ${words.join(" ")}: a child that fails makes it exit with ${code}`, async () => {
+    it(`consul lock ${words.join(" ")} exits with ${code} when the child fails`, async () => {
       const agent = await createAgentUnderTest();
       const { host, children, state } = lock(agent, ...words);
       await quiet();

@@ -109,8 +109,8 @@ const outdated = /is not the cluster's last state/;
 
 describe("consul migrate in", () => {
   const cases: readonly (readonly [name: string, isAccepted: boolean, later: readonly Entry[], meta?: Partial<ArchiveMeta>])[] = [
-    ["no later entry", true, []],
-    ["a later write", false, [noop(2), write]],
+    ["no entry after the snapshot", true, []],
+    ["a write after the snapshot", false, [noop(2), write]],
     ["later coordinates, checkpoints and elections", true, [command(134, []), command(169, null), noop(3)]],
     ["a later registration of a server's own node", true, [command(0, { ID: nodeId })]],
     ["a later registration of another node", false, [command(0, { Node: "db" })]],
@@ -120,7 +120,7 @@ describe("consul migrate in", () => {
     ["a write, if the commit index is that of Proconsul's log", false, [write], { lastCommit, release: "1.0.0" }],
   ];
   for (const [name, isAccepted, later, meta = {}] of cases)
-    it(`${isAccepted ? "accepts" : "refuses"} a log with ${name}`, async () => {
+    it(`consul migrate in ${isAccepted ? "accepts" : "rejects"} a Raft log with ${name}`, async () => {
       const dataDir = ofConsul(later);
       const before = contentOf(dataDir);
       const { code, output } = await migrate("in", dataDir, await snapshot(meta));
@@ -128,12 +128,12 @@ describe("consul migrate in", () => {
       if (!isAccepted) assert.deepEqual(contentOf(dataDir), before);
     });
 
-  it("reads all segments, but not the entries that a later segment has replaced", async () => {
+  it("`consul migrate in` reads all WAL segments and ignores entries that a later segment replaced", async () => {
     assert.match((await migrate("in", ofConsul([], segment(26, 1, [write])), plain)).output, /a write at index 26/);
     assert.equal((await migrate("in", ofConsul([write], segment(26, 1, [noop(3)])), plain)).code, 0);
   });
 
-  it("refuses a server that has a later snapshot, or a log that cannot be read, unless it is forced", async () => {
+  it("`consul migrate in` needs -force for a newer local snapshot, an unreadable log or an unknown node ID", async () => {
     for (const [files, refusal] of [
       [{ "raft/snapshots/2-90-1/meta.json": "{}" }, /a later snapshot, 2-90-1/],
       [{ "raft/raft.db": "no database" }, /Cannot read the log in .* no valid meta page/],
@@ -145,7 +145,7 @@ describe("consul migrate in", () => {
     }
   });
 
-  it("refuses a server whose port is open, and a directory of another user", async () => {
+  it("`consul migrate in` rejects a running server and a data directory owned by another user", async () => {
     const argv = ["migrate", "in", `-data-dir=${ofConsul()}`, plain];
     const streams = { connect: async () => ({ abort: () => {} }) };
     assert.match((await consul(argv, { context: { streams } })).output, /127\.9\.0\.1:8300 accepts connections/);
@@ -153,19 +153,19 @@ describe("consul migrate in", () => {
     assert.match((await consul(argv, { context: { dataFiles: foreign } })).output, /belongs to another user/);
   });
 
-  it("says already with -dry-run what to do if the folder raft is a mount point", async () => {
+  it("`consul migrate in -dry-run` explains what to do if the raft directory is a mount point", async () => {
     const mounted = async () => ({ ...dataFiles(runtime), isMountPoint: async () => true });
     const argv = ["migrate", "in", "-dry-run", `-data-dir=${ofConsul()}`, plain];
     assert.match((await consul(argv, { context: { dataFiles: mounted } })).output, /raft is a mount point.*prepare the copy/s);
   });
 
-  it("needs -partial for a snapshot with peerings, and names the virtual IPs that it leaves behind", async () => {
+  it("`consul migrate in` needs -partial for a snapshot with peerings and reports dropped virtual IPs", async () => {
     const dataDir = ofConsul();
     assert.match((await migrate("in", dataDir, recorded("mesh"))).output, /peerings \(1\).*-partial/);
     assert.match((await migrate("in", dataDir, recorded("mesh"), "-partial")).output, /virtual IPs: \d+\. .*\nPrepared /s);
   });
 
-  it("replaces a snapshot that was never restored, and still compares the new one with Consul's log", async () => {
+  it("`consul migrate in` replaces a snapshot that was never restored, checking Consul's log again", async () => {
     const dataDir = ofConsul([write, write]);
     await migrate("in", dataDir, plain, "-force");
     assert.match((await migrate("in", dataDir, await snapshot({ index: 26 }))).output, /raft\.consul has a write at index 27/);
@@ -174,13 +174,13 @@ describe("consul migrate in", () => {
 });
 
 describe("consul migrate back", () => {
-  it("compares the snapshot with the indexes of the log, which are lower after a restore", async () => {
+  it("`consul migrate back` compares the log with the snapshot's log index, which is lower after a restore", async () => {
     const dataDir = await ofProconsul();
     assert.match((await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 2 }))).output, /a write at index 3/);
     assert.equal((await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 3 }))).code, 0);
   });
 
-  it("refuses a snapshot from before the last move in, although its log was longer", async () => {
+  it("`consul migrate back` rejects a snapshot from before the last `migrate in` despite a longer log", async () => {
     const dataDir = await ofProconsul();
     writeFileSync(join(dataDir, "raft/migrate.json"), '{"to":"Proconsul","sha256":"","index":40}');
     assert.match((await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 20 }))).output, outdated);
@@ -192,7 +192,7 @@ for (const [verb, prepare, keptAs] of [
   ["back", async () => [await ofProconsul(), await snapshot({ release: "1", logIndex: 3 })], "raft.proconsul"],
 ] as const)
   describe(`the steps of consul migrate ${verb}`, () => {
-    it("are only listed with -dry-run", async () => {
+    it(`consul migrate ${verb} -dry-run lists its steps and changes no file`, async () => {
       const [dataDir = "", file = ""] = await prepare();
       const before = contentOf(dataDir);
       const { code, output } = await migrate(verb, dataDir, file, "-dry-run");
@@ -200,7 +200,7 @@ for (const [verb, prepare, keptAs] of [
       assert.deepEqual(contentOf(dataDir), before);
     });
 
-    it("read no backup beside the folder raft", async () => {
+    it(`consul migrate ${verb} ignores backups next to the raft directory`, async () => {
       const [dataDir = "", file = ""] = await prepare();
       writeFileSync(join(dataDir, "raft.tar.gz"), "");
       mkdirSync(join(dataDir, "raft.backup"));
@@ -209,7 +209,7 @@ for (const [verb, prepare, keptAs] of [
       assert.equal(code, 0, output);
     });
 
-    it("keep every file, and set aside the time by which Consul would refuse to start after a week", async () => {
+    it(`consul migrate ${verb} preserves every file and renames server_metadata.json`, async () => {
       const [dataDir = "", file = ""] = await prepare();
       const before = contentOf(dataDir);
       await migrate(verb, dataDir, file);
@@ -219,7 +219,7 @@ for (const [verb, prepare, keptAs] of [
       assert.equal(after["server_metadata.json"], undefined);
     });
 
-    it("have the same result after an interruption at any of them, and when they are repeated", async () => {
+    it(`consul migrate ${verb} gives the same result when rerun after an interruption at any step`, async () => {
       const [original = "", file = ""] = await prepare();
       const results: object[] = [];
       for (let changesMax = 0, isComplete = false; !isComplete; changesMax++) {
@@ -258,12 +258,12 @@ describe("consul migrate save", () => {
     return consul(["migrate", "save", join(folder, `saved-${++made}.snap`)], { context: { httpClient } });
   }
 
-  it("asks for SIGKILL instead of SIGTERM if the server has leave_on_terminate", async () => {
+  it("`consul migrate save` recommends SIGKILL instead of SIGTERM if the server has leave_on_terminate", async () => {
     assert.match((await save(false, { state: "Follower" })).output, /with SIGTERM .*\nSaved/);
     assert.match((await save(true, { state: "Follower" })).output, /with SIGKILL .*\nSaved/);
   });
 
-  it("fails at once if a server leaves, because the leader would keep its majority", async () => {
+  it("`consul migrate save` fails if a server leaves the cluster", async () => {
     const { code, output } = await save(false, { num_peers: "1" });
     assert.match(output, /A server has left the cluster/);
     assert.equal(code, 1);
@@ -271,7 +271,7 @@ describe("consul migrate save", () => {
 });
 
 describe("consul migrate check", () => {
-  it("names the virtual IPs of a cluster without a transparent proxy, and exits with 2", async () => {
+  it("`consul migrate check` reports virtual IPs and exits with 2, even without a transparent proxy", async () => {
     const bodyOf = (url: string): Bytes => (url.endsWith("/snapshot") ? readFileSync(recorded("usual")) : Buffer.from("[]"));
     const httpClient = { request: async ({ url }: { url: string }) => ({ status: 200, headers: {}, body: bodyOf(url) }) };
     const { code, output } = await consul(["migrate", "check"], { context: { httpClient } });

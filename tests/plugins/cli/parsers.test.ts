@@ -12,8 +12,8 @@ import { encodeQuery, escapeHost, escapePath } from "../../../core/go/url.ts";
 import { FakeHost, ScriptedHttpClient } from "../../support/fake-host.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
-describe("json", () => {
-  it("reads whole numbers beyond 2^53 exactly, and only those as bigint", () => {
+describe("parseExactJson", () => {
+  it("parseExactJson returns integers beyond 2^53, and only those, as exact bigints", () => {
     assert.deepEqual(
       parseExactJson(
         "[18446744073709551615, -9223372036854775808, 9007199254740993, 9007199254740991, 1e20, 1234567890123456.5]",
@@ -22,7 +22,7 @@ describe("json", () => {
     );
   });
 
-  it("does not take a string for a number, whatever is in it", () => {
+  it("parseExactJson leaves strings that contain large integers unchanged", () => {
     const source =
       '{"#12345678901234567890": "12345678901234567890", "=": ["#12345678901234567890", "\\u002312345678901234567890", "a\\"1234567890123456789"], "n": 12345678901234567890}';
     assert.deepEqual(parseExactJson(source), {
@@ -32,7 +32,7 @@ describe("json", () => {
     });
   });
 
-  it("explains failures in Go's words, with large integers around or not", () => {
+  it("parseExactJson throws Go's error messages, with or without large integers in the input", () => {
     assert.throws(() => parseExactJson("["), { message: "unexpected end of JSON input" });
     assert.throws(() => parseExactJson('[12345678901234567890 "a 12345678901234567890'), {
       message: "invalid character '\"' after array element",
@@ -40,7 +40,7 @@ describe("json", () => {
     assert.throws(() => parseExactJson("[01234567890123456789]"), { message: "invalid character '1' after array element" });
   });
 
-  it("what was written reads back the same", () => {
+  it("parseExactJson round-trips random values written by indentJson", () => {
     const { value } = fc.letrec((tie) => ({
       value: fc.oneof(
         { depthSize: "small" },
@@ -62,7 +62,7 @@ describe("json", () => {
     );
   });
 
-  it("any text is read or refused", () => {
+  it("parseExactJson either parses random text or throws an AgentError", () => {
     const text = fc.oneof(
       fc.string({ unit: "binary" }),
       fc.string({ unit: fc.constantFrom("[", "]", "{", "}", '"', "\\", ":", ",", "1234567890123456", "e", ".", "-") }),
@@ -91,8 +91,8 @@ function normal(value: ExactJson): ExactJson {
   return Object.fromEntries(Object.entries(value).map(([key, member]) => [key, normal(member)]));
 }
 
-describe("url", () => {
-  it("escapes what Go escapes", () => {
+describe("URL escaping", () => {
+  it("escapePath, encodeQuery and escapeHost escape the same characters as Go", () => {
     assert.equal(escapePath("/v1/kv/a b?c#d%é!*()'"), "/v1/kv/a%20b%3Fc%23d%25%C3%A9%21%2A%28%29%27");
     assert.equal(escapePath("-_.~$&+,/:;=@"), "-_.~$&+,/:;=@");
     assert.equal(encodeQuery({ z: "a b", a: ["1", "&"], e: "" }), "?a=1&a=%26&e=&z=a+b");
@@ -101,7 +101,7 @@ describe("url", () => {
     assert.equal(escapeHost("[::1]:8500"), "[::1]:8500");
   });
 
-  it("any text survives the way through a path and a query", () => {
+  it("escapePath and encodeQuery round-trip any text", () => {
     fc.assert(
       fc.property(fc.string({ unit: "grapheme" }), (text) => {
         assert.equal(decodeURIComponent(escapePath(text)), text);
@@ -112,7 +112,7 @@ describe("url", () => {
 });
 
 describe("tables", () => {
-  it("pads by characters, not by bytes or UTF-16 units, and not the last column", () => {
+  it("CLI tables pad columns by code points and do not pad the last column", () => {
     assert.equal(
       table([
         ["a", "b", "c"],
@@ -131,7 +131,7 @@ describe("tables", () => {
 });
 
 describe("nearest", () => {
-  it("finds a typo and nothing else", () => {
+  it("nearest() suggests a command for a typo and nothing for unrelated input", () => {
     const commands = ["members", "monitor", "join", "kv", "leave"];
     assert.equal(nearest("memebrs", commands), "members");
     assert.equal(nearest("mambers", commands), "members");
@@ -142,8 +142,8 @@ describe("nearest", () => {
   });
 });
 
-describe("the program", () => {
-  it("any words end in an exit code, and in words on standard error unless that is 0 or 2", async () => {
+describe("the CLI", () => {
+  it("the CLI exits with 0, 1, 2 or 127 for random arguments, and writes to stderr on 1 and 127", async () => {
     const words = fc.array(
       fc.oneof(
         fc.constantFrom(
@@ -173,7 +173,7 @@ describe("the program", () => {
     );
   });
 
-  it("every command that is built explains itself, with an example", async () => {
+  it("every implemented CLI command has a usage line, a description, an example and flag help", async () => {
     for (const entry of entries.values()) {
       if (typeof entry.does !== "function") continue;
       const command = await entry.does();

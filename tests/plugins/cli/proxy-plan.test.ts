@@ -4,13 +4,13 @@ import { assert, describe, it } from "../../support/harness.ts";
 
 const flags = { service: "web", listen: "", "service-addr": "", upstream: [] };
 
-describe("the plan of a proxy", () => {
-  it("offers upstreams only to this machine, unless they name a host", () => {
+describe("the listeners of consul connect proxy", () => {
+  it("`consul connect proxy -upstream` binds to loopback unless it names a host", () => {
     const { entrances } = planOfFlags({ ...flags, upstream: ["near.query:[::1]:2", "db:1"] });
     assert.deepEqual(entrances.map(nameOf), ["127.0.0.1:1->service:default/db", "[::1]:2->prepared_query:default/near"]);
   });
 
-  it("names the fault in a flag", () => {
+  it("`consul connect proxy` reports each missing or invalid flag", () => {
     for (const [changes, fault] of [
       [{ service: "" }, /-service or -proxy-id must be specified/],
       [{ listen: ":1" }, /-service-addr must be specified/],
@@ -23,7 +23,7 @@ describe("the plan of a proxy", () => {
       assert.throws(() => planOfFlags({ ...flags, ...changes }), fault);
   });
 
-  it("prefers the keys of Config to the registered addresses", () => {
+  it("`consul connect proxy` prefers the addresses in Proxy.Config to the registered ones", () => {
     const Config = { bind_address: "::", bind_port: "3", local_service_address: "app:4", handshake_timeout_ms: 5 };
     const proxy = { DestinationServiceName: "web", LocalServicePort: 2, Config };
     assert.deepEqual(

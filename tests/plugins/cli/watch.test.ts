@@ -63,8 +63,8 @@ function state(index: number, value: string): Scripted {
   };
 }
 
-describe("watch", () => {
-  it("runs the child for the first state and for each other one, with the state on its standard input", async () => {
+describe("consul watch", () => {
+  it("`consul watch` runs the handler for the first result and each change, with JSON on stdin", async () => {
     const { code, host, targets, children } = await watch({
       words: ["./go", "now"],
       answers: [state(5, "MQ=="), state(7, "Mg==")],
@@ -94,7 +94,7 @@ describe("watch", () => {
     assert.equal(code, 1);
   });
 
-  it("tells the child how to reach the agent, and runs it without a shell when asked to", async () => {
+  it("`consul watch -shell=false` runs the handler directly, with the token and index in its environment", async () => {
     const { children } = await watch({
       words: ["-shell=false", "-token=t", "-stale", "./go", "a b"],
       answers: [state(5, "MQ==")],
@@ -104,7 +104,7 @@ describe("watch", () => {
     assert.deepEqual(children[0]?.env, { CONSUL_HTTP_TOKEN: "t", CONSUL_INDEX: "5" });
   });
 
-  it("does not run the child for an answer that says nothing new, and does not spin on it", async () => {
+  it("`consul watch` skips the handler and pauses 1s when a response is unchanged", async () => {
     const same = state(5, "MQ==");
     const { targets, children, pauses } = await watch({
       words: ["x"],
@@ -116,7 +116,7 @@ describe("watch", () => {
     assert.deepEqual(pauses, [1000]);
   });
 
-  it("retries a failed query ever more slowly, and restarts", async () => {
+  it("`consul watch` retries a failed query with backoff and resets its index", async () => {
     const refused = { error: "dial tcp: connect: connection refused" };
     const answers = [
       state(5, "MQ=="),
@@ -137,7 +137,7 @@ describe("watch", () => {
     );
   });
 
-  it("an index that goes back is no index: the state was restored", async () => {
+  it("`consul watch` resets its index when X-Consul-Index goes backwards", async () => {
     const { targets } = await watch({
       words: ["x"],
       answers: [state(50, "MQ=="), state(3, "Mg=="), state(4, "Mw==")],

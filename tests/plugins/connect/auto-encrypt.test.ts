@@ -56,7 +56,7 @@ async function signer() {
 }
 
 describe("auto_encrypt", () => {
-  it("a client gets in with its token, also after the server has restarted", async () => {
+  it("an auto_encrypt client joins with its agent token, before and after a server restart", async () => {
     const { server, client } = await autoEncryptConfigs();
     const options = { config: { ...server, ...aclConfig, node_name: "s1" }, dataDir: temporaryFolder() };
     const roots = [];
@@ -70,7 +70,7 @@ describe("auto_encrypt", () => {
     assert.deepEqual(roots[1], roots[0]);
   });
 
-  it("a server refuses hostile requests (CVE-2021-41803, CVE-2022-40716)", async () => {
+  it("AutoEncrypt.Sign rejects unauthorized and malicious CSRs (CVE-2021-41803, CVE-2022-40716)", async () => {
     await using server = await signer();
     const serverNames = [
       "server.dc1.consul",
@@ -110,7 +110,7 @@ describe("auto_encrypt", () => {
     await assert.rejects(server.call("ConnectCA.Sign", await requestOf({}), ""), /Permission denied/);
   });
 
-  it("an ingress gateway gets its wildcards and hosts signed, but none that covers a server", async () => {
+  it("ConnectCA.Sign signs an ingress gateway's wildcards and hosts, but none that matches a server name", async () => {
     await using server = await signer();
     const { answer } = await server.agent.store.read<"caRoots">({ kind: "caRoots" }, { consistency: "default" });
     const uris = [`spiffe://${answer.trustDomain}/ns/default/dc/dc1/svc/gateway`];
@@ -129,7 +129,7 @@ describe("auto_encrypt", () => {
       assert.match(await sign([name]), /do not cover/);
   });
 
-  it("only an operator gets an intermediate, which can sign no further CA", async () => {
+  it("ConnectCA.SignIntermediate denies a node's token and issues a CA certificate with path length 0", async () => {
     await using server = await signer();
     const { answer } = await server.agent.store.read<"caRoots">({ kind: "caRoots" }, { consistency: "default" });
     const ask = async (uri: string, token?: string) =>
@@ -140,7 +140,7 @@ describe("auto_encrypt", () => {
     assert.equal(new library.X509Certificate(cert).getExtension(library.BasicConstraintsExtension)?.pathLength, 0);
   });
 
-  it("a certificate has the signer's subject and limits, and each renewal a higher index", async () => {
+  it("AutoEncrypt.Sign overrides the CSR's subject and CA flag, and a renewal gets a higher index", async () => {
     await using server = await signer();
     const request = await greedyRequest(strong);
     const reply = await server.call("AutoEncrypt.Sign", request);
@@ -154,7 +154,7 @@ describe("auto_encrypt", () => {
     assert.ok(renewed.unsigned("ModifyIndex") > new Fields(reply).fields("IssuedCert").unsigned("ModifyIndex"));
   });
 
-  it("only a snapshot holds the CA's key (CVE-2020-28053), and a restore signs with it", async () => {
+  it("the CA's private key is in no API response (CVE-2020-28053) but is restored from a snapshot", async () => {
     await using server = await signer();
     const { agent, call } = server;
     const request = await requestOf({});

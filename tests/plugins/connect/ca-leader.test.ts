@@ -81,8 +81,8 @@ class Leader {
   }
 }
 
-describe("the leader's work for the CA", () => {
-  it("does nothing before the first use, and drops an old root after two lifetimes of a leaf", async () => {
+describe("CaRoutine", () => {
+  it("CaRoutine is idle until the CA is first used and prunes an old root after twice LeafCertTTL", async () => {
     const clock = new VirtualClock();
     const leader = new Leader(clock);
     leader.routine.start();
@@ -96,7 +96,7 @@ describe("the leader's work for the CA", () => {
     assert.deepEqual(counts(), [0, 0, 0]);
   });
 
-  it("a secondary gives up its own root, renews at half-life, follows a rotation, and may be promoted", async () => {
+  it("a secondary CA adopts the primary's root, renews at half-life, follows rotation and can be promoted", async () => {
     const clock = new VirtualClock();
     const primary = new Leader(clock);
     const secondary = new Leader(clock, primary);
@@ -128,7 +128,7 @@ describe("the leader's work for the CA", () => {
     assert.deepEqual([promoted.root.clusterId, promoted.retired.at(-1)?.root.id], [clusterId, primary.record.root.id]);
   });
 
-  it("a secondary has a new key signed when its configuration names another kind, and keeps the root", async () => {
+  it("a secondary CA gets a new intermediate under the same root when PrivateKeyBits changes", async () => {
     const clock = new VirtualClock();
     const primary = new Leader(clock);
     const secondary = new Leader(clock, primary);
@@ -143,7 +143,7 @@ describe("the leader's work for the CA", () => {
     assert.equal(secondary.record.intermediate, intermediate);
   });
 
-  it("a secondary that is cut off signs nothing that outlives its own certificate", async () => {
+  it("a secondary CA cut off from the primary issues no leaf that outlives its intermediate", async () => {
     const clock = new VirtualClock();
     const primary = new Leader(clock);
     const secondary = new Leader(clock, primary);
@@ -158,8 +158,8 @@ describe("the leader's work for the CA", () => {
   });
 });
 
-describe("the limit on signing", () => {
-  it("serves other senders during a flood, and leaves no timer", async () => {
+describe("SigningLimit", () => {
+  it("the CSR rate limit serves other callers while one floods it, and leaves no timer", async () => {
     const clock = new VirtualClock();
     const limit = new SigningLimit(clock);
     const ask = (sender: string) => limit.run(sender, { perSecondMax: 50, concurrentMax: 0 }, async () => sender).catch(() => "");
@@ -173,7 +173,7 @@ describe("the limit on signing", () => {
     [{ perSecondMax: 5, concurrentMax: 0 }, 12],
     [{ perSecondMax: 0, concurrentMax: 3 }, 3],
   ] as const)
-    it(`lets ${expected} requests begin within half a second, and refuses the others`, async () => {
+    it(`the CSR rate and concurrency limits admit ${expected} of 20 simultaneous requests`, async () => {
       const clock = new VirtualClock();
       const limit = new SigningLimit(clock);
       const work = () => new Promise<void>((resolve) => clock.after(1000, resolve));

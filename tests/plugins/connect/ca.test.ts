@@ -25,7 +25,7 @@ const configure = (agent: Agent, config: Record<string, string | number | boolea
   connectOf(agent).ca.configure({ provider: "consul", config, isForced });
 
 describe("the certificate authority", () => {
-  it("signs a service's identity for a token that may write the service, and nothing else", async () => {
+  it("the Connect CA signs only a valid service identity, and only for a token with service:write", async () => {
     await using agent = await createAgent({ config: { ...aclConfig, connect } });
     const token = await tokenWith(agent.fetch, 'service "web" { policy = "write" } service "db" { policy = "read" }');
     const [first, second] = [await sign(agent, {}, token), await sign(agent, {}, token)];
@@ -44,7 +44,7 @@ describe("the certificate authority", () => {
     for (const [names, refusal] of rows) await assert.rejects(sign(agent, names, managementSecret), refusal);
   });
 
-  it("is off if the servers say so, whatever a client says", async () => {
+  it("the Connect CA is disabled if the servers disable Connect, whatever the client's configuration", async () => {
     await using server = await createAgent({ config: { connect: { enabled: false } } });
     await using client = await createAgent({
       config: { connect, server: false, node_name: "c1", retry_join: [server.joinAddress] },
@@ -54,7 +54,7 @@ describe("the certificate authority", () => {
         await assert.rejects(act(agent), /Connect must be enabled/);
   });
 
-  it("is not made by a read of the existing roots or of its configuration, also at a client", async () => {
+  it("GET /v1/connect/ca/roots?existing and /v1/connect/ca/configuration do not initialize the CA", async () => {
     await using server = await createAgent({ config: { connect } });
     await using client = await createAgent({ config: { server: false, node_name: "c1", retry_join: [server.joinAddress] } });
     const read = async (agent: Agent, path: string) => JSON.parse(await (await agent.fetch(`/v1/connect/ca/${path}`)).text());
@@ -67,7 +67,7 @@ describe("the certificate authority", () => {
     assert.deepEqual((await read(server, "configuration")).Config, Config);
   });
 
-  it("has one root if all servers need it at once, and rotates at any of them", async () => {
+  it("the Connect CA creates one root under concurrent first use and rotates through any server", async () => {
     await using cluster = await createCluster({ servers: 3, config: { connect } });
     const ids = async () =>
       new Set((await Promise.all(cluster.servers.map(rootsAt))).flatMap(({ roots }) => roots.map(({ id }) => id)));
@@ -78,7 +78,7 @@ describe("the certificate authority", () => {
     assert.equal((await ids()).size, 4);
   });
 
-  it("keeps its root unless a usable key or certificate replaces it", async () => {
+  it("the Connect CA keeps its root until a valid PrivateKey and RootCert replace it", async () => {
     await using agent = await createAgent({ config: { connect } });
     const before = await rootsAt(agent);
     const PrivateKey = keys.privateKey;
@@ -102,7 +102,7 @@ describe("the certificate authority", () => {
     assert.deepEqual([roots.length, active?.cert, active?.intermediates], [2, RootCert, []]);
   });
 
-  it("makes a root for each new kind of key, which the old root signs, and none for other changes", async () => {
+  it("the Connect CA rotates to a cross-signed root when the key type or size changes, but not for TTLs", async () => {
     await using agent = await createAgent({ config: { connect } });
     let [before] = (await rootsAt(agent)).roots;
     const kinds = [{ PrivateKeyType: "rsa", PrivateKeyBits: 2048 }, { PrivateKeyBits: 384 }, {}];
@@ -119,7 +119,7 @@ describe("the certificate authority", () => {
     }
   });
 
-  it("gives a new root the lifetime RootCertTTL, and no signature of the old one if the change is forced", async () => {
+  it("the Connect CA applies RootCertTTL to a new root and skips cross-signing on a forced rotation", async () => {
     await using agent = await createAgent({ config: { connect: { ca_config: { root_cert_ttl: "9000h" } } } });
     const active = async () => {
       const { roots, activeId } = await rootsAt(agent);
@@ -132,7 +132,7 @@ describe("the certificate authority", () => {
     assert.deepEqual(await active(), { hours: 10_000, intermediates: [] });
   });
 
-  it("comes back with a snapshot, and restarts after one from before its first use", async () => {
+  it("the Connect CA is restored from a snapshot, and reinitialized if the snapshot has no CA", async () => {
     await using agent = await createAgent({ config: { connect } });
     const get = async (path: string) => (await agent.fetch(path)).text();
     const save = async () => (await agent.fetch("/v1/snapshot")).arrayBuffer();
@@ -152,7 +152,7 @@ describe("the certificate authority", () => {
     assert.equal(await get("/v1/connect/ca/roots"), roots);
   });
 
-  it("lets in the clients of auto_encrypt from before and after a rotation", async () => {
+  it("a server accepts auto_encrypt clients that joined before and after a CA rotation", async () => {
     const configs = await autoEncryptConfigs();
     await using server = await createAgent({ config: configs.server });
     const join = (node_name: string) =>

@@ -28,25 +28,25 @@ describe("config entries at a client agent", () => {
   }
   const names = async (path: string) => (await ask("GET", path)).map(({ Name }: { Name: string }) => Name).join();
 
-  it("include those of the bootstrap, in whatever order it lists them", async () => {
+  it("config_entries.bootstrap writes all its entries regardless of their order", async () => {
     assert.equal(await names("/"), "in,global,web,web,web,web,out");
   });
 
-  it("are filtered by any of their fields", async () => {
+  it("GET /v1/config/:kind?filter filters config entries by top-level and nested fields", async () => {
     assert.equal(await names("/?filter=Name!=web"), "in,global,out");
     assert.equal(await names("/ingress-gateway?filter=Listeners.Services.Name==db"), "in");
     assert.equal(await names("/service-resolver?filter=Subsets.v1.OnlyPassing==true"), "");
     assert.match(await ask("GET", "/service-defaults?filter=Foo==1"), /Selector "Foo" is not valid/);
   });
 
-  it("are deleted with ?cas only at their index", async () => {
+  it("DELETE /v1/config/:kind/:name?cas deletes only at the matching ModifyIndex", async () => {
     const { ModifyIndex } = await ask("GET", "/terminating-gateway/out");
     assert.equal(await ask("DELETE", `/terminating-gateway/out?cas=${ModifyIndex + 1}`), false);
     assert.equal(await ask("DELETE", `/terminating-gateway/out?cas=${ModifyIndex}`), true);
     assert.equal(await names("/terminating-gateway"), "");
   });
 
-  it("arrive whole in a long list", async () => {
+  it("GET /v1/config/:kind at a client agent returns every entry of a large list", async () => {
     const all = Array.from({ length: 20 }, (_, at) => `g${at + 10}`);
     const Services = [{ Name: "db", SNI: "x".repeat(20_000) }];
     await Promise.all(all.map((Name) => ask("PUT", "", { Kind: "terminating-gateway", Name, Services })));
@@ -55,12 +55,12 @@ describe("config entries at a client agent", () => {
 });
 
 describe("config_entries.bootstrap", () => {
-  it("keeps an agent from starting with an entry that breaks a rule", async () => {
+  it("an invalid entry in config_entries.bootstrap prevents the agent from starting", async () => {
     const config = { config_entries: { bootstrap: [{ kind: "service-splitter", name: "web" }] } };
     await assert.rejects(createAgent({ config }), /config_entries.bootstrap: service-splitter\/web: no splits configured/);
   });
 
-  it("replaces nothing after a reload, and only logs an entry that does not fit the others", async () => {
+  it("config_entries.bootstrap overwrites no entry on reload and only logs a conflicting one", async () => {
     const catalog = new Catalog();
     const write = async (command: Command) => catalog.apply(catalog.lastIndex + 1, command);
     await write(putDefaults("web"));
@@ -83,7 +83,7 @@ describe("config_entries.bootstrap", () => {
   });
 });
 
-describe("a token for one service", () => {
+describe("ACLs on config entries", () => {
   const options = { consistency: "default", token: "t" } as const;
   const remove = (name: string) => ({ kind: "configEntryDelete", entryKind: "service-defaults", name }) as const;
   function filled(): Rig {
@@ -99,7 +99,7 @@ describe("a token for one service", () => {
     [{ kind: "serviceConfig", name: "web", upstreams: [["db", ""]] }, "db"],
   ] as const;
   for (const [query, removed] of watched)
-    it(`wakes from ${query.kind} when the entry of ${removed} is removed`, async () => {
+    it(`a blocking ${query.kind} query with a service token returns when the entry of ${removed} is deleted`, async () => {
       const rig = filled();
       const request = { key: "k", query, options, render: () => ({}) };
       const { index: minIndex } = (await rig.aclStore.readShared<typeof query.kind, object>(request)).meta;
@@ -110,7 +110,7 @@ describe("a token for one service", () => {
       assert.ok((await waiting).meta.index > minIndex);
     });
 
-  it("cannot steer the proxies of a denied service by its name in another case", async () => {
+  it("a token cannot write the service-defaults of a denied service by changing the name's letter case", async () => {
     const rig = new Rig();
     rig.grant("t", "service_prefix::write service:db:deny");
     await assert.rejects(rig.aclStore.write(putDefaults("DB"), options), /Permission denied/);
@@ -123,7 +123,7 @@ describe("a token for one service", () => {
     "a raw cluster": { UpstreamConfig: { Overrides: [{ Name: "db", EnvoyClusterJSON: "{}" }] } },
   };
   for (const [name, fields] of Object.entries(codeForEnvoy))
-    it(`needs mesh:write to put ${name} into its service-defaults`, async () => {
+    it(`writing service-defaults with ${name} requires mesh:write`, async () => {
       const rig = filled();
       rig.grant("operator", 'service:web:write mesh = "write"');
       const command = { ...putDefaults("web"), entry: parseEntry({ Kind: "service-defaults", Name: "web", ...fields }) };
@@ -131,7 +131,7 @@ describe("a token for one service", () => {
       await rig.aclStore.write(command, { token: "operator" });
     });
 
-  it("cannot resolve the defaults of another, nor pose as replication", async () => {
+  it("a service token can neither resolve another service's config nor write entries as replication", async () => {
     const { aclStore: guard } = filled();
     const resolve = (name: string) => guard.read({ kind: "serviceConfig", name, upstreams: [] }, options);
     await assert.rejects(resolve("db"), /Permission denied/);

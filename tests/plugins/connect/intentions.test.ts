@@ -6,7 +6,7 @@ import { insist } from "../../support/wait-limit.ts";
 
 const permissions = [{ Action: "allow", HTTP: { PathPrefix: "/v1", Methods: ["GET"] } }];
 
-describe("intentions by names", () => {
+describe("intentions addressed by source and destination", () => {
   let cluster: Awaited<ReturnType<typeof createCluster>>;
   before(async () => {
     const bootstrap = [
@@ -46,7 +46,7 @@ describe("intentions by names", () => {
       return Allowed;
     };
 
-    it(`${role}: exact creates, changes and deletes, and authorize follows (CVE-2021-36213)`, async () => {
+    it(`${role}: authorize follows each write to /v1/connect/intentions/exact (CVE-2021-36213)`, async () => {
       assert.equal(await verdict(/^Default intention policy/), false);
       assert.equal(await ask(`PUT ${exact}`, { Action: "allow", SourcePeer: "", DestinationPartition: "default" }), true);
       const first = await ask(`GET ${exact}`);
@@ -61,7 +61,7 @@ describe("intentions by names", () => {
       assert.equal(await ask(`GET ${exact}`), "404 Intention not found");
     });
 
-    it(`${role}: an entry replaces the destination's intentions, and ?cas cannot undo a removal`, async () => {
+    it(`${role}: a service-intentions entry replaces all sources, and a stale ?cas cannot undo a deletion`, async () => {
       await ask(`PUT ${exact}`, { Action: "allow" });
       await ask(`PUT ${exact.replace("web", "old")}`, { Action: "allow" });
       const given = {
@@ -88,7 +88,7 @@ describe("intentions by names", () => {
       assert.match(await ask(`GET ${entry}`), /^404 Config entry not found/);
     });
 
-    it(`${role}: a source in a peer is no local service, and a connection has no JWT`, async () => {
+    it(`${role}: Connect authorize ignores intentions from a peer and denies when a JWT is required`, async () => {
       const [local, remote] = [
         { Name: "web", Action: "allow" },
         { Name: "web", Peer: "east", Action: "allow" },
@@ -112,14 +112,14 @@ describe("intentions by names", () => {
       await ask(`DELETE ${entry}`);
     });
 
-    it(`${role}: permissions keep their service from changing to tcp`, async () => {
+    it(`${role}: L7 intentions prevent changing the destination's protocol to tcp`, async () => {
       await ask(`PUT ${exact}`, { Permissions: permissions });
       for (const change of [{ Kind: "service-defaults", Name: role, Protocol: "tcp" }, { Kind: "proxy-defaults" }])
         assert.match(await ask("PUT config", change), /incompatible with L7 intentions/);
       await ask(`DELETE ${entry}`);
     });
 
-    it(`${role}: a write by names drops no Meta of an intention with an ID`, async () => {
+    it(`${role}: PUT /v1/connect/intentions/exact fails if a legacy intention would lose its Meta`, async () => {
       const { ID } = await ask("POST connect/intentions", {
         SourceName: "a",
         DestinationName: role,
@@ -130,7 +130,7 @@ describe("intentions by names", () => {
       assert.equal(await ask(`DELETE connect/intentions/${ID}`), true);
     });
 
-    it(`${role}: a bad source keeps the whole entry out, and no condition is dropped`, async () => {
+    it(`${role}: an intention write with an invalid source or unsupported field is rejected as a whole`, async () => {
       const good = { Name: "web", Action: "allow" };
       for (const [source, fault] of [
         [good, /defines "web" more than once/],
@@ -152,7 +152,7 @@ describe("service-intentions in config_entries.bootstrap", () => {
     return createAgent({ listen: "none", config: { config_entries: { bootstrap } } });
   };
 
-  it("are checked at the start, and written by the leader", async () => {
+  it("service-intentions in config_entries.bootstrap are validated at startup and then take effect", async () => {
     await assert.rejects(start("denied"), /bootstrap: service-intentions\/\*: Sources\[0\]/);
     const agent = await start("deny");
     const check = async () => (await agent.fetch("/v1/connect/intentions/check?source=a&destination=b")).text();
@@ -160,8 +160,8 @@ describe("service-intentions in config_entries.bootstrap", () => {
   });
 });
 
-describe("authorize at a client whose server is cut off", () => {
-  it("keeps the rules that it has, and takes no others from that server", async () => {
+describe("Connect authorize without a leader", () => {
+  it("Connect authorize at a client without a leader serves cached targets and returns 500 for new ones", async () => {
     await using cluster = await createCluster({ servers: 2, clients: 1, config: { performance: { rpc_hold_timeout: "100ms" } } });
     const [client, leader] = [cluster.clients[0]!, await cluster.leader()];
     const status = async (Target: string) => {

@@ -32,8 +32,8 @@ function holding(chance = 0.5) {
   return { after, signer, clock };
 }
 
-describe("a held certificate", () => {
-  it("is renewed after 60 to 90 % of its lifetime", async () => {
+describe("leaf certificate renewal", () => {
+  it("a leaf certificate is renewed after 60 to 90% of its lifetime", async () => {
     for (const [chance, hours] of [
       [0, 60],
       [0.999, 90],
@@ -43,7 +43,7 @@ describe("a held certificate", () => {
     }
   });
 
-  it("is renewed in time if the wall clock is set back, and at once if it is set past that time", async () => {
+  it("a leaf certificate is renewed on time if the wall clock jumps back, and at once if it jumps ahead", async () => {
     const { after, clock } = holding(0);
     await after(0);
     clock.wallOffset = -1000 * hour;
@@ -52,12 +52,12 @@ describe("a held certificate", () => {
     assert.equal(await after(0), 3);
   });
 
-  it("is renewed soon after a rotation, and at once if its root is gone", async () => {
+  it("a leaf certificate is renewed soon after a CA rotation, and at once if its root is removed", async () => {
     const { after } = holding();
     assert.deepEqual([await after(0), await after(0, "ba"), await after(30_000, "ba"), await after(0, "c")], [1, 1, 2, 3]);
   });
 
-  it("outlasts failures of the signer, which gets a pause, but never its own end", async () => {
+  it("a leaf certificate is served until it expires while failed renewals are retried with a delay", async () => {
     const { after, signer } = holding();
     await after(0);
     signer.failure = new Error("no leader");
@@ -67,7 +67,7 @@ describe("a held certificate", () => {
     assert.equal(await after(0), 4);
   });
 
-  it("is dropped when the signer denies its renewal", async () => {
+  it("a leaf certificate is no longer served once its renewal fails with permission denied", async () => {
     const { after, signer } = holding();
     await after(0);
     signer.failure = new AgentError("permission-denied", { message: "denied" });
@@ -75,10 +75,10 @@ describe("a held certificate", () => {
   });
 });
 
-describe("an agent's certificates for services", () => {
+describe("LeafCertificates", () => {
   const connect = { enabled: true };
 
-  it("are made once for all who ask a client, and a waiting reader gets one of the new root", async () => {
+  it("LeafCertificates shares one certificate among readers and unblocks them after a CA rotation", async () => {
     await using server = await createAgent({ config: { connect } });
     await using client = await createAgent({ config: { server: false, node_name: "c1", retry_join: [server.joinAddress] } });
     const leaves = connectOf(client).leafCertificates;
@@ -92,14 +92,14 @@ describe("an agent's certificates for services", () => {
     assert.notEqual(new X509Certificate((await waiting).leaf.cert).issuer, new X509Certificate(leaf.cert).issuer);
   });
 
-  it("come for more services at once than the servers sign", async () => {
+  it("LeafCertificates serves a burst of services that exceeds csr_max_per_second", async () => {
     await using agent = await createAgent({ config: { connect: { ...connect, ca_config: { csr_max_per_second: 4 } } } });
     await assert.doesNotReject(
       Promise.all(Array.from({ length: 14 }, (_, at) => connectOf(agent).leafCertificates.read(`s${at}`))),
     );
   });
 
-  it("get their keys one after another, also after a failure", async () => {
+  it("LeafCertificates generates private keys one at a time, even after a failure", async () => {
     await using agent = await createAgent({ config: { connect } });
     const steps: string[] = [];
     const createKeys = async () => {
@@ -117,7 +117,7 @@ describe("an agent's certificates for services", () => {
     assert.deepEqual(steps, ["begin", "end", "begin", "end"]);
   });
 
-  it("are not pushed out by requests that fail", async () => {
+  it("LeafCertificates does not let failed requests evict a cached certificate", async () => {
     await using agent = await createAgent({ config: { connect } });
     const runtime = { ...createNodeApiRuntime({ name: "node" }, { logSink() {} }), certificates: { ...certificates } };
     const leaves = new LeafCertificates(agent.api, runtime, connectOf(agent).ca);
@@ -127,7 +127,7 @@ describe("an agent's certificates for services", () => {
     assert.equal((await leaves.read("web")).leaf, leaf);
   });
 
-  it("belong to one token, which loses them with its permissions, even while it waits", async () => {
+  it("LeafCertificates caches per token and denies even a blocking read when the token loses permission", async () => {
     await using agent = await createAgent({ config: { ...aclConfig, connect } });
     const { acl } = agent.api;
     const leaves = connectOf(agent).leafCertificates;

@@ -11,7 +11,7 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { insist } from "../../support/wait-limit.ts";
 
 describe("the RPC methods of Connect", () => {
-  it("refuse unknown and anonymous callers, whatever the server's default token may do", async () => {
+  it("Connect RPC methods reject unknown and anonymous callers despite a management default token", async () => {
     await using server = await createAgent({ config: { ...aclConfig, connect: { enabled: true } } });
     await server.api.tokens.set("default", managementSecret);
     const methods = server.extensions(rpcMethods).filter(({ name }) => /^(ConnectCA|DiscoveryChain)/.test(name));
@@ -30,11 +30,11 @@ describe("the RPC methods of Connect", () => {
   });
 });
 
-describe("an agent without the plugin", () => {
+describe("an agent without the connect plugin", () => {
   const start = (config: Record<string, unknown>) =>
     createEmbeddedAgent({ createRuntime, plugins: [httpPlugin] }, { listen: "none", config });
 
-  it("does not start with a setting that needs it", async () => {
+  it("an agent without the connect plugin does not start with a setting that needs it", async () => {
     for (const config of [
       { connect: { enabled: true } },
       { auto_encrypt: { allow_tls: true } },
@@ -45,13 +45,13 @@ describe("an agent without the plugin", () => {
       await assert.rejects(start(config), /needs the plugin "connect"/, JSON.stringify(config));
   });
 
-  it("answers 501 on its paths", async () => {
+  it("an agent without the connect plugin returns 501 on the Connect and config entry routes", async () => {
     await using agent = await start({});
     for (const path of ["config", "config/service-defaults", "connect/intentions", "agent/connect/ca/roots", "discovery-chain/a"])
       assert.equal((await agent.fetch(`/v1/${path}`)).status, 501, path);
   });
 
-  it("merges config entries into its services", async () => {
+  it("an agent without the connect plugin still merges service-defaults into its proxy services", async () => {
     await using agent = await start({ enable_central_service_config: true });
     await agent.store.write({ kind: "configEntryPut", entry: { Kind: "service-defaults", Name: "web", Protocol: "http" } });
     const body = JSON.stringify({ Kind: "connect-proxy", Name: "proxy", Port: 1, Proxy: { DestinationServiceName: "web" } });

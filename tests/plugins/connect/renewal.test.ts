@@ -40,7 +40,7 @@ async function client(servers: { root: string; refusal?: string | undefined; isR
 }
 
 describe("a client with auto_encrypt", () => {
-  it("renews before its certificate expires, and leaves no timer behind", async () => {
+  it("an auto_encrypt client renews its certificate before expiry and leaves no timer when stopped", async () => {
     const { clock, adopted, subject, running } = await client({ root: "a" });
     await clock.advance(60 * minute);
     assert.deepEqual(adopted, ["a"]);
@@ -52,14 +52,14 @@ describe("a client with auto_encrypt", () => {
   });
 
   for (const isReadable of [true, false])
-    it(`follows a new root that it ${isReadable ? "can" : "cannot"} read`, async () => {
+    it(`an auto_encrypt client renews after a CA rotation when it ${isReadable ? "can" : "cannot"} read the roots`, async () => {
       const { clock, adopted, servers } = await client({ root: "a", isReadable });
       servers.root = "b";
       await clock.advance(minute);
       assert.deepEqual(adopted, ["a", "b"]);
     });
 
-  it("holds its calls back, tells why, and keeps asking", async () => {
+  it("an auto_encrypt client without a certificate blocks its RPCs, reports the cause and keeps retrying", async () => {
     const { clock, subject, servers } = await client({ root: "a", refusal: "Permission denied" });
     const connect = () => subject.awaitCertificate(minute).then(() => "connected");
     await Promise.all([assert.rejects(connect(), /no certificate yet: Permission denied/), clock.advance(10 * minute)]);

@@ -16,16 +16,16 @@ function instanceAt(address: string): CheckedInstance {
   return markStable({ node: nodeRecord({ node: "a", address: "127.0.0.1" }), service, checks: [] });
 }
 
-describe("the records of an unchanged instance", () => {
+describe("the DNS record cache of a service instance", () => {
   const same = instanceAt("10.0.0.1");
   const entryOf = (type: number, more = {}) => finish(makeEntries([same], type, { ...view, ...more })).all.list[0];
 
-  it("are not made again when another instance changes", () => {
+  it("an instance's cached DNS records are reused when another instance changes", () => {
     const before = entryOf(recordTypes.SRV);
     assert.equal(finish(makeEntries([instanceAt("10.0.0.2"), same], recordTypes.SRV, view)).all.list[1], before);
   });
 
-  it("are others for another type, TTL, datacenter or configuration", () => {
+  it("an instance's cached DNS records are not reused for another type, TTL, datacenter or domain", () => {
     const before = entryOf(recordTypes.SRV);
     assert.notDeepEqual(entryOf(recordTypes.A), before);
     for (const more of [{ ttl: 5 }, { datacenter: "dc2" }, { settings: settingsOf({ ...config, domain: "example." }) }])

@@ -34,8 +34,8 @@ function addresses(message: dnsPacket.Packet): string {
   return (message.answers ?? []).map((answer) => (answer as { data: unknown }).data).join(" ");
 }
 
-describe("instances of a service", () => {
-  it("come in every order, each about as often", async () => {
+describe("DNS service lookups", () => {
+  it("DNS service lookups shuffle instances uniformly", async () => {
     const on = withInstances(3);
     const seen = new Map<string, number>();
     for (let round = 0; round < 6000; round++) {
@@ -46,7 +46,7 @@ describe("instances of a service", () => {
     for (const count of seen.values()) assert.ok(count > 800 && count < 1200, `${count} of 6000`);
   });
 
-  it("are all reached in time when only three are named", async () => {
+  it("repeated DNS service lookups of three answers each cover all 20 instances", async () => {
     const on = withInstances(20);
     const seen = new Set<string>();
     for (let round = 0; round < 200; round++)
@@ -54,7 +54,7 @@ describe("instances of a service", () => {
     assert.equal(seen.size, 20);
   });
 
-  it("are all reached in time, however many there are", async () => {
+  it("DNS service lookups spread their three distinct answers over 5,000 instances", async () => {
     const on = withInstances(5000, (at) => `10.0.${at >> 8}.${at & 255}`);
     const seen = new Set<string>();
     for (let round = 0; round < 300; round++) {
@@ -65,7 +65,7 @@ describe("instances of a service", () => {
     assert.ok(seen.size > 750, `${seen.size} of 900 answers differ`);
   });
 
-  it("that share an address are one answer, and come first as often as they are many", async () => {
+  it("DNS service lookups merge instances with the same address and weight its position by their count", async () => {
     const on = withInstances(10, (at) => (at === 1 ? "10.0.0.1" : "10.0.0.2"));
     let first = 0;
     for (let round = 0; round < 1000; round++) {
@@ -76,7 +76,7 @@ describe("instances of a service", () => {
     assert.ok(first > 850 && first < 950, `${first} of 1000`);
   });
 
-  it("are searched for once, and again after a change", async () => {
+  it("DNS service lookups query the catalog once, and again only after a change", async () => {
     const on = withInstances(2);
     await ask(on, "web.service.consul");
     await settle();
@@ -102,7 +102,7 @@ describe("instances of a service", () => {
     assert.deepEqual(negative, ["checkedInstances", "nodeServices"]);
   });
 
-  it("get what a reload configured", async () => {
+  it("DNS service lookups use the new domain and service_ttl after a reload", async () => {
     const on = withInstances(1);
     await ask(on, "web.service.consul");
     await settle();
@@ -114,15 +114,15 @@ describe("instances of a service", () => {
   });
 });
 
-describe("an agent that asks a server", () => {
-  it("answers when the server did", async () => {
+describe("DNS lookups through a remote server", () => {
+  it("DNS answers service and node lookups from a remote server's catalog", async () => {
     const on = withInstances(1);
     on.agent.store.local = false;
     assert.equal(addresses(await ask(on, "web.service.consul")), "10.0.0.1");
     assert.equal(addresses(await ask(on, "node-a.node.consul")), "127.0.0.1");
   });
 
-  it("does not need the packet's bytes any more", async () => {
+  it("DNS answers correctly if the query's buffer is overwritten during a remote lookup", async () => {
     const on = withInstances(1);
     on.agent.store.local = false;
     const packet = encodeQuery("web.service.consul", "A");
@@ -139,7 +139,7 @@ describe("an agent that asks a server", () => {
     ["permission-denied", "NXDOMAIN"],
     ["no-datacenter", "NXDOMAIN"],
   ] as const)
-    it(`says ${rcode} for a possible parent of node names if reading those fails with ${code}`, async () => {
+    it(`DNS returns ${rcode} for a possible parent of node names if listing nodes fails with ${code}`, async () => {
       const on = withInstances(1);
       const { store } = on.agent;
       const read = store.read.bind(store);
@@ -150,7 +150,7 @@ describe("an agent that asks a server", () => {
       assert.equal(printReply(reply)[0]?.split(" ")[0], rcode);
     });
 
-  it("says SERVFAIL when nobody leads, NXDOMAIN for a datacenter nobody knows", async () => {
+  it("DNS returns SERVFAIL without a leader and NXDOMAIN for an unknown datacenter", async () => {
     const on = withInstances(1);
     on.agent.store.failure = new AgentError("no-leader", { message: "No cluster leader" });
     for (const local of [true, false]) {
@@ -166,7 +166,7 @@ describe("an agent that asks a server", () => {
   });
 });
 
-describe("a prepared query", () => {
+describe("DNS prepared query lookups", () => {
   function executing(isShuffled: boolean) {
     const on = withInstances(9);
     const { nodes, services } = on.agent.store;
@@ -185,25 +185,25 @@ describe("a prepared query", () => {
     return { on, asked, orders };
   }
 
-  it("is executed for each question, and keeps an order by distance", async () => {
+  it("DNS executes a prepared query for each question and keeps its order by distance", async () => {
     const { asked, orders } = executing(false);
     assert.deepEqual([await orders(), asked.length], [["10.0.0.1 10.0.0.2 10.0.0.3"], 5]);
   });
 
-  it("is not said to be missing by an agent that cannot execute it", async () => {
+  it("DNS returns NOTIMP for a prepared query if the agent cannot execute prepared queries", async () => {
     const on = bench(undefined, { executesQueries: false });
     const reply = (await on.answer(encodeQuery("q.query.consul", "A"), "udp")) as Uint8Array;
     assert.match(printReply(reply)[0] as string, /^NOTIMP/);
   });
 
-  it("gets the client's subnet, and answers for that subnet alone", async () => {
+  it("DNS passes the EDNS client subnet to a prepared query and scopes the answer to that subnet", async () => {
     const { on, asked } = executing(false);
     const reply = await on.answer(encodeQuery("_a.b._tcp.query.consul", "SRV", { edns: 1232, subnet: "192.0.2.0/24" }), "udp");
     assert.deepEqual(asked, [{ idOrName: "a.b", sourceIp: "192.0.2.0" }]);
     assert.match(printReply(reply as Uint8Array).join(), / 7 SRV .*addr.dc2.consul.*subnet 192.0.2.0\/24\/24/);
   });
 
-  it("with use_cache is drawn again from a young answer, and from an old one while the servers are away", async () => {
+  it("DNS with use_cache reshuffles a cached prepared query result and serves it while servers are down", async () => {
     const { on, asked, orders } = executing(true);
     const { agent, configure } = on.agent;
     const clock = new VirtualClock();
@@ -223,7 +223,7 @@ describe("a prepared query", () => {
     assert.match(await Promise.race([answer, settle().then(() => "held back by a silent server")]), /^10\./);
   });
 
-  it("with use_cache leaves the instances of failed nodes out of a stale answer", async () => {
+  it("DNS with use_cache omits failed nodes from a stale prepared query result", async () => {
     const on = withInstances(0);
     const { agent, configure } = on.agent;
     const instances = ["up", "down"].map((node, at) => ({
@@ -247,7 +247,7 @@ describe("a prepared query", () => {
     assert.equal(addresses(await ask(on, "q.query.consul")), "10.0.0.1");
   });
 
-  it("with use_cache has the TTL of a stale answer while the servers are away, and ends at serve_stale_max_age", async () => {
+  it("DNS with use_cache serves a stale prepared query result with a 5s TTL until serve_stale_max_age", async () => {
     const { on } = executing(true);
     const { agent, configure } = on.agent;
     const clock = new VirtualClock();

@@ -18,39 +18,55 @@ const question = plain.slice(24);
  * answer.
  */
 const cases: readonly (readonly [string, string, string])[] = [
-  ["nothing", "", ""],
-  ["less than a header", "0000000000000000000000", ""],
-  ["a header alone", "123401000000000000000000", "123481010000000000000000"],
-  ["a header that promises a question", "123401000001000000000000", "123481050000000000000000"],
-  ["a question that the header denies", header("0100", "0000 0000 0000 0000") + question, "123481010000000000000000"],
-  ["two questions", header("0100", "0002 0000 0000 0000") + question + question, "123481010000000000000000"],
-  ["an answer", header("8100", "0001 0000 0000 0000") + question, ""],
-  ["an inverse query", header("0900", "0001 0000 0000 0000") + question, "123489040000000000000000"],
-  ["a status query", header("1100", "0001 0000 0000 0000") + question, "123491040000000000000000"],
-  ["an update", header("2900", "0001 0000 0000 0000") + question, "1234a9040000000000000000"],
-  ["a notification", header("2100", "0001 0000 0000 0000") + question, "=a400"],
-  ["every flag set", header("07ff", "0001 0000 0000 0000") + question, "=8510"],
-  ["no recursion desired", header("0000", "0001 0000 0000 0000") + question, "=8400"],
-  ["bytes behind the question", `${plain}6a756e6b`, "=8500"],
-  ["a question cut in its name", plain.slice(0, 50), "123481010000000000000000"],
-  ["a question cut in its class", plain.slice(0, -6), "123481010000000000000000"],
-  ["records that are promised and missing", header("0100", "0001 0001 0001 0002") + question, "=8500"],
-  ["two answers", header("0100", "0001 0002 0000 0000") + question, "123481010000000000000000"],
-  ["three additional records", header("0100", "0001 0000 0000 0003") + question, "123481010000000000000000"],
-  ["a name that points to itself", "123401000001000000000000c00c00010001", "123481010000000000000000"],
-  ["a label of a reserved kind", "12340100000100000000000080616100" + "00010001", "123481010000000000000000"],
+  ["DNS ignores an empty packet", "", ""],
+  ["DNS ignores a packet shorter than a header", "0000000000000000000000", ""],
+  ["DNS returns FORMERR for a bare header with QDCOUNT 0", "123401000000000000000000", "123481010000000000000000"],
+  ["DNS returns REFUSED for a bare header with QDCOUNT 1", "123401000001000000000000", "123481050000000000000000"],
   [
-    "an OPT record that is cut",
+    "DNS returns FORMERR for a question after a header with QDCOUNT 0",
+    header("0100", "0000 0000 0000 0000") + question,
+    "123481010000000000000000",
+  ],
+  [
+    "DNS returns FORMERR for two questions",
+    header("0100", "0002 0000 0000 0000") + question + question,
+    "123481010000000000000000",
+  ],
+  ["DNS ignores a packet with the response flag", header("8100", "0001 0000 0000 0000") + question, ""],
+  ["DNS returns NOTIMP for the IQUERY opcode", header("0900", "0001 0000 0000 0000") + question, "123489040000000000000000"],
+  ["DNS returns NOTIMP for the STATUS opcode", header("1100", "0001 0000 0000 0000") + question, "123491040000000000000000"],
+  ["DNS returns NOTIMP for the UPDATE opcode", header("2900", "0001 0000 0000 0000") + question, "1234a9040000000000000000"],
+  ["DNS answers a NOTIFY like a query", header("2100", "0001 0000 0000 0000") + question, "=a400"],
+  ["DNS answers a query with every header flag set", header("07ff", "0001 0000 0000 0000") + question, "=8510"],
+  ["DNS answers a query without the RD flag", header("0000", "0001 0000 0000 0000") + question, "=8400"],
+  ["DNS ignores trailing bytes after the question", `${plain}6a756e6b`, "=8500"],
+  ["DNS returns FORMERR for a question truncated in its name", plain.slice(0, 50), "123481010000000000000000"],
+  ["DNS returns FORMERR for a question truncated after its name", plain.slice(0, -6), "123481010000000000000000"],
+  ["DNS answers a query whose header counts records that are missing", header("0100", "0001 0001 0001 0002") + question, "=8500"],
+  [
+    "DNS returns FORMERR for a query with ANCOUNT 2",
+    header("0100", "0001 0002 0000 0000") + question,
+    "123481010000000000000000",
+  ],
+  [
+    "DNS returns FORMERR for a query with ARCOUNT 3",
+    header("0100", "0001 0000 0000 0003") + question,
+    "123481010000000000000000",
+  ],
+  ["DNS returns FORMERR for a compression pointer loop", "123401000001000000000000c00c00010001", "123481010000000000000000"],
+  ["DNS returns FORMERR for a reserved label type", "12340100000100000000000080616100" + "00010001", "123481010000000000000000"],
+  [
+    "DNS returns FORMERR for a truncated OPT record",
     `${header("0100", "0001 0000 0000 0001")}${question}00002903e8000000000000`.slice(0, -2),
     `${header("8101", "0001 0000 0000 0000")}${question}`,
   ],
   [
-    "a client subnet of no family",
+    "DNS returns FORMERR for an EDNS client subnet of an unknown address family",
     `${header("0100", "0001 0000 0000 0001")}${question}0000291000000000000008000800040009 1800`.replace(" ", ""),
     `${header("8101", "0001 0000 0000 0000")}${question}`,
   ],
-  ["a question of another class", plain.slice(0, -4) + "0003", "=8500"],
-  ["a question of no class", plain.slice(0, -4) + "0000", "=8500"],
+  ["DNS answers a question of class CH", plain.slice(0, -4) + "0003", "=8500"],
+  ["DNS answers a question of class 0", plain.slice(0, -4) + "0000", "=8500"],
 ];
 
 function withCatalog(): ReturnType<typeof bench> {
@@ -63,7 +79,7 @@ function withCatalog(): ReturnType<typeof bench> {
   return on;
 }
 
-describe("a packet that is", () => {
+describe("malformed and unusual DNS packets", () => {
   for (const [name, hex, expected] of cases) {
     it(name, async () => {
       const reply = await withCatalog().answer(fromHex(hex) as Uint8Array, "udp");
@@ -78,7 +94,7 @@ describe("a packet that is", () => {
     });
   }
 
-  it("a name with dots, spaces and bytes beyond ASCII in a label: no such node", async () => {
+  it("DNS returns NXDOMAIN for a label with dots, spaces, quotes or non-ASCII bytes", async () => {
     for (const label of ["node-a.node", "node a", "n\u00f6de", 'a"b\\c']) {
       const bytes = utf8(label);
       const packet = concat([
@@ -95,7 +111,7 @@ describe("a packet that is", () => {
   });
 });
 
-describe("whatever arrives", () => {
+describe("DNS fuzzing", () => {
   const names = [
     "many.service.consul",
     "_many._tcp.service.consul",
@@ -109,7 +125,7 @@ describe("whatever arrives", () => {
   ];
   const types = ["A", "AAAA", "SRV", "ANY", "TXT", "SOA", "NS", "PTR", "MX", "AXFR"];
 
-  it("nothing is thrown, and an answer repeats the number", async () => {
+  it("DNS never throws on random bytes, and every reply echoes the message ID", async () => {
     const on = withCatalog();
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ maxLength: 80 }), async (packet) => {
@@ -120,7 +136,7 @@ describe("whatever arrives", () => {
     );
   });
 
-  it("a good question with some bytes changed gets a decodable answer within the client's limit, or none", async () => {
+  it("DNS replies to mutated queries are decodable, and those to valid ones fit the client's UDP size", async () => {
     const on = withCatalog();
     const change = fc.tuple(fc.nat({ max: 90 }), fc.nat({ max: 255 }));
     await fc.assert(

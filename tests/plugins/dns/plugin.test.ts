@@ -89,7 +89,7 @@ function recursorReply(question: Bytes, rcode = 0): Bytes {
 const webAnswer = ["NOERROR aa rd 52 bytes", "answer: web.service.consul 0 A 10.0.0.1"];
 
 describe("the DNS plugin", () => {
-  it("listens by UDP and TCP on one port, and says which", async () => {
+  it("the DNS plugin listens on the same UDP and TCP port and announces it", async () => {
     const bench = new Bench();
     const port = await bench.start(8600);
     assert.equal(port, 8600);
@@ -103,14 +103,14 @@ describe("the DNS plugin", () => {
     assert.equal(bench.datagrams.sockets.size + bench.streams.listening.size, 0);
   });
 
-  it("with port 0 takes one that is free for both", async () => {
+  it("the DNS plugin with port 0 picks a port that is free for both UDP and TCP", async () => {
     const bench = new Bench();
     bench.streams.taken.add(40_001).add(40_002);
     assert.equal(await bench.start(0), 40_003);
     assert.deepEqual([...bench.datagrams.sockets.keys()], [40_003]);
   });
 
-  it("gives up after some ports, and at once when the port was chosen", async () => {
+  it("the DNS plugin fails with address-in-use and closes its UDP socket if it cannot bind TCP", async () => {
     for (const port of [0, 8600]) {
       const bench = new Bench();
       for (let taken = 40_001; taken < 40_100; taken++) bench.streams.taken.add(taken);
@@ -120,15 +120,15 @@ describe("the DNS plugin", () => {
     }
   });
 
-  it("refuses a Unix socket", async () => {
+  it("the DNS plugin rejects a Unix socket address", async () => {
     const bench = new Bench();
     bench.fake.configure({ dnsAddrs: [{ path: "/tmp/dns" }] });
     await assert.rejects(bench.life.start?.() ?? Promise.resolve(), /DNS address cannot be a unix socket/);
   });
 });
 
-describe("a DNS connection", () => {
-  it("is answered frame by frame, however the bytes are cut", async () => {
+describe("DNS over TCP", () => {
+  it("DNS over TCP answers queries that arrive one byte at a time", async () => {
     const bench = new Bench();
     const stream = bench.connection(await bench.start());
     const bytes = framed(encodeQuery("web.service.consul", "A"));
@@ -137,7 +137,7 @@ describe("a DNS connection", () => {
     assert.deepEqual(stream.written.map(unframed), [webAnswer, webAnswer]);
   });
 
-  it("answers the questions of a turn with one write, even before a frame that is no message", async () => {
+  it("DNS over TCP batches pipelined answers into one write before closing on an invalid frame", async () => {
     const bench = new Bench();
     const stream = bench.connection(await bench.start());
     const question = framed(encodeQuery("web.service.consul", "A"));
@@ -151,7 +151,7 @@ describe("a DNS connection", () => {
     assert.ok(stream.aborted);
   });
 
-  it("has one question in progress at a time", async () => {
+  it("DNS over TCP processes one query at a time per connection", async () => {
     const bench = new Bench();
     const stream = bench.connection(await bench.start());
     bench.fake.store.local = false;
@@ -176,7 +176,7 @@ describe("a DNS connection", () => {
     assert.equal(stream.written.length, 1);
   });
 
-  it("is closed when idle, at its end, and for a frame that is no message", async () => {
+  it("DNS over TCP closes a connection after 8s idle, at EOF and on an invalid frame", async () => {
     const bench = new Bench();
     const port = await bench.start();
     const idle = bench.connection(port);
@@ -195,7 +195,7 @@ describe("a DNS connection", () => {
     assert.equal(bench.clock.pending, 0);
   });
 
-  it("takes the place of the oldest one when all are taken", async () => {
+  it("DNS over TCP closes the oldest connection when more than 1,024 are open", async () => {
     const bench = new Bench();
     const port = await bench.start();
     const streams = Array.from({ length: 1025 }, (_, at) => bench.connection(port, `127.1.${at >> 8}.${at & 255}`));
@@ -207,7 +207,7 @@ describe("a DNS connection", () => {
     await settle();
   });
 
-  it("is refused if its client has 128 already, while others are served", async () => {
+  it("DNS over TCP limits each client to 128 connections and still accepts other clients", async () => {
     const bench = new Bench();
     const port = await bench.start();
     const streams = Array.from({ length: 130 }, () => bench.connection(port));
@@ -223,14 +223,14 @@ describe("a DNS connection", () => {
   });
 });
 
-describe("a name outside our zones", () => {
+describe("DNS recursion", () => {
   async function asking(recursors: readonly string[]): Promise<{ bench: Bench; port: number }> {
     const bench = new Bench();
     bench.fake.configure({ recursors });
     return { bench, port: await bench.start() };
   }
 
-  it("is asked of the recursor under a number and from a port of its own, and answered under the client's", async () => {
+  it("DNS recursion uses a new message ID and source port, and replies with the client's ID", async () => {
     const { bench, port } = await asking(["9.9.9.9"]);
     const question = encodeQuery("Example.com", "A");
     bench.datagrams.deliver(port, client, question);
@@ -251,7 +251,7 @@ describe("a name outside our zones", () => {
     assert.equal(bench.clock.pending, 0);
   });
 
-  it("exists if it begins an address, although the recursor denies it", async () => {
+  it("DNS recursion turns NXDOMAIN into NOERROR for the reverse name of an address prefix", async () => {
     const { bench, port } = await asking(["9.9.9.9"]);
     for (const [name, status] of [
       ["0.10.in-addr.arpa", "NOERROR"],
@@ -268,7 +268,7 @@ describe("a name outside our zones", () => {
     }
   });
 
-  it("believes only the recursor, and only a reply with its number and its question", async () => {
+  it("DNS recursion accepts only a reply from the recursor with the matching ID and question", async () => {
     const { bench, port } = await asking(["9.9.9.9"]);
     bench.datagrams.deliver(port, client, encodeQuery("example.com", "A"));
     await settle();
@@ -287,7 +287,7 @@ describe("a name outside our zones", () => {
     assert.equal(bench.datagrams.sent.length, 2);
   });
 
-  it("goes to the next recursor after a failure or silence; NXDOMAIN is an answer", async () => {
+  it("DNS recursion tries the next recursor after SERVFAIL or a timeout, and passes NXDOMAIN on", async () => {
     const { bench, port } = await asking(["9.9.9.9", "[2001:db8::1]:5353", "9.9.9.8:54"]);
     bench.datagrams.deliver(port, client, encodeQuery("example.com", "A"));
     await settle();
@@ -303,7 +303,7 @@ describe("a name outside our zones", () => {
     assert.match(printReply(bench.datagrams.sent[3]?.payload as Bytes)[0] as string, /^NXDOMAIN rd ra/);
   });
 
-  it("is asked of a recursor that has a name where that is now, and of the next one while nobody knows it", async () => {
+  it("DNS recursion re-resolves a recursor's host name and skips the recursor while that fails", async () => {
     const { bench, port } = await asking(["dns.example:54", "9.9.9.9"]);
     const ask = async (): Promise<string> => {
       bench.datagrams.deliver(port, client, encodeQuery("example.com", "A"));
@@ -320,7 +320,7 @@ describe("a name outside our zones", () => {
     assert.equal(await ask(), "10.0.0.6 54");
   });
 
-  it("is asked of the recursors in another order each time, if that is configured", async () => {
+  it("DNS recursion shuffles the recursors with recursor_strategy = random", async () => {
     const { bench, port } = await asking(["9.9.9.8", "9.9.9.9"]);
     bench.fake.configure({ dns: { ...bench.fake.agent.config.dns, recursorStrategy: "random" } });
     bench.datagrams.deliver(port, client, encodeQuery("example.com", "A"));
@@ -328,7 +328,7 @@ describe("a name outside our zones", () => {
     assert.equal(bench.datagrams.sent[0]?.to.host, "9.9.9.9");
   });
 
-  it("is SERVFAIL when every recursor fails", async () => {
+  it("DNS recursion returns SERVFAIL when every recursor fails", async () => {
     const { bench, port } = await asking(["9.9.9.9"]);
     bench.datagrams.deliver(port, client, encodeQuery("example.com", "A", { edns: 1232 }));
     await settle();
@@ -336,7 +336,7 @@ describe("a name outside our zones", () => {
     assert.deepEqual(printReply(bench.datagrams.sent[1]?.payload as Bytes), ["SERVFAIL rd ra 40 bytes", "additional: OPT 1232"]);
   });
 
-  it("asked by TCP is asked by TCP", async () => {
+  it("DNS recursion forwards a TCP query over TCP", async () => {
     const { bench, port } = await asking(["9.9.9.9"]);
     const stream = bench.connection(port);
     stream.feed(framed(encodeQuery("example.com", "A")));
@@ -348,7 +348,7 @@ describe("a name outside our zones", () => {
     assert.ok(upstream?.aborted !== undefined);
   });
 
-  it("that fills more than the client takes comes as truncated", async () => {
+  it("DNS recursion truncates a reply that exceeds the client's UDP size", async () => {
     const { bench, port } = await asking(["9.9.9.9"]);
     bench.datagrams.deliver(port, client, encodeQuery("example.com", "A"));
     await settle();
@@ -359,7 +359,7 @@ describe("a name outside our zones", () => {
     assert.deepEqual(printReply(bench.datagrams.sent[1]?.payload as Bytes), ["NOERROR tc rd ra 29 bytes"]);
   });
 
-  it("beyond 256 at a time of one client is SERVFAIL at once, while others are served", async () => {
+  it("DNS recursion returns SERVFAIL beyond 256 pending queries of one client, but not to other clients", async () => {
     const { bench, port } = await asking(["9.9.9.9"]);
     for (let at = 0; at < 257; at++) bench.datagrams.deliver(port, client, encodeQuery(`n${at}.example.com`, "A"));
     bench.datagrams.deliver(port, { host: "10.0.0.99", port: 5000 }, encodeQuery("example.com", "A"));

@@ -26,8 +26,8 @@ async function answer(on: Bench, packet: Uint8Array, transport: "udp" | "tcp" = 
   return reply;
 }
 
-describe("a question that was answered before", () => {
-  it("gets the same answer, with its own ID, without a search", async () => {
+describe("repeated DNS queries", () => {
+  it("a repeated DNS query gets the same answer with its own ID, without a catalog lookup", async () => {
     const on = await warm();
     for (const name of ["node-a.node.consul", "web.service.consul"]) {
       const packet = encodeQuery(name, "A");
@@ -44,7 +44,7 @@ describe("a question that was answered before", () => {
     }
   });
 
-  it("is another question with other flags, letters, sizes or by TCP", async () => {
+  it("a repeated DNS query is answered according to its own flags, letter case, EDNS and transport", async () => {
     const on = await warm();
     const packet = encodeQuery("web.service.consul", "A");
     await answer(on, packet);
@@ -59,7 +59,7 @@ describe("a question that was answered before", () => {
     assert.deepEqual(printReply(await answer(on, packet, "tcp")), printReply(await answer(on, packet)));
   });
 
-  it("is answered again after a change of what it asks about", async () => {
+  it("a repeated DNS query returns the new address after the node or service changes", async () => {
     const on = await warm();
     const [service, node] = [encodeQuery("web.service.consul", "A"), encodeQuery("node-a.node.consul", "A")];
     await answer(on, service);
@@ -75,7 +75,7 @@ describe("a question that was answered before", () => {
     }
   });
 
-  it("has the current serial number in its SOA record", async () => {
+  it("a repeated DNS query gets the current serial number in its SOA record", async () => {
     const on = await warm();
     const serial = async () =>
       Buffer.from((await answer(on, encodeQuery("web.service.consul", "AAAA"))).slice(-20)).readUInt32BE();
@@ -85,7 +85,7 @@ describe("a question that was answered before", () => {
     assert.deepEqual([await serial(), await serial()], [first + 1, first + 1]);
   });
 
-  it("names the owner of an address without a search, until another has it", async () => {
+  it("a repeated PTR query is answered from the cache until another node has the address", async () => {
     const on = await warm();
     const { store } = on.agent;
     const owner = async () => printReply(await answer(on, encodeQuery("1.0.0.127.in-addr.arpa", "PTR"))).join();
@@ -99,7 +99,7 @@ describe("a question that was answered before", () => {
     assert.match(await owner(), /node-b\.node/);
   });
 
-  it("finds a missing name as soon as it exists", async () => {
+  it("a repeated DNS query for a missing name succeeds as soon as the name is registered", async () => {
     const on = await warm();
     const { store } = on.agent;
     const packets = ["node-b.node.consul", "db.service.consul"].map((name) => encodeQuery(name, "A"));
@@ -113,7 +113,7 @@ describe("a question that was answered before", () => {
     for (const packet of packets) assert.match(printReply(await answer(on, packet)).join(), /127\.9\.9\.9/);
   });
 
-  it("no longer calls a name missing once the catalog cannot be read", async () => {
+  it("a repeated DNS query for a missing name returns SERVFAIL once the catalog cannot be read", async () => {
     const on = await warm();
     const rcode = async () => ((await answer(on, encodeQuery("db.service.consul", "A")))[3] as number) & 0xf;
     for (let round = 0; round < 3; round++) assert.equal(await rcode(), rcodes.nameError);
@@ -121,7 +121,7 @@ describe("a question that was answered before", () => {
     assert.equal(await rcode(), rcodes.serverFailure);
   });
 
-  it("is answered again under a new configuration", async () => {
+  it("a repeated DNS query gets the new service_ttl after a reload", async () => {
     const on = await warm();
     const packet = encodeQuery("web.service.consul", "A");
     await answer(on, packet);

@@ -5,7 +5,7 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { insist } from "../../support/wait-limit.ts";
 
 describe("an agent's plugins", () => {
-  it("ignore a job of consul exec by default, and say so", async () => {
+  it("an agent ignores a `consul exec` event by default and logs that remote exec is disabled", async () => {
     const lines: string[] = [];
     await using agent = await createAgent({ config: { log_level: "info" }, log: (line) => void lines.push(line) });
     await agent.fetch("/v1/event/fire/_rexec", { method: "PUT", body: "{}" });
@@ -15,7 +15,7 @@ describe("an agent's plugins", () => {
     );
   });
 
-  it("can receive every measurement", async () => {
+  it("a plugin receives the agent's metrics through the metricSinks extension point", async () => {
     const names = new Set<string>();
     const counting: Plugin = { name: "counting", setup: ({ extend }) => extend(metricSinks, (_kind, name) => names.add(name)) };
     await using agent = await createAgent({ plugins: [counting] });

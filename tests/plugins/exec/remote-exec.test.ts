@@ -78,7 +78,7 @@ async function quiet(): Promise<void> {
 const second = 1e9;
 
 describe("remote execution", () => {
-  it("a command is acknowledged, run by a shell, its output written, and then its exit code", async () => {
+  it("remote exec acknowledges a job, runs it in a shell, and writes its output and then its exit code", async () => {
     const { exec, written, started, print, end } = createExec({ Command: "uptime | cut -c1", Wait: 2 * second });
     exec.handle(ask());
     await quiet();
@@ -90,7 +90,7 @@ describe("remote execution", () => {
     assert.deepEqual(written.slice(1), ["_rexec/s1/n1/out/00000=up 3 days\n", "_rexec/s1/n1/exit=3"]);
   });
 
-  it("the job is looked for where the command puts it, whatever slashes the prefix has", async () => {
+  it("remote exec normalizes the slashes in a job's KV prefix", async () => {
     for (const [prefix, folder] of [
       ["", "s1"],
       ["a//b/", "a/b/s1"],
@@ -103,14 +103,14 @@ describe("remote execution", () => {
     }
   });
 
-  it("words are run as they are, without a shell", async () => {
+  it("remote exec runs Args directly, without a shell", async () => {
     const { exec, started } = createExec({ Args: ["printf", "a b"], Wait: second });
     exec.handle(ask());
     await quiet();
     assert.deepEqual(started[0]?.argv, ["printf", "a b"]);
   });
 
-  it("a script is put into a file of its own, which is gone afterwards", async () => {
+  it("remote exec writes a Script to a temporary file and deletes it afterwards", async () => {
     const { exec, started, host, end } = createExec({ Script: btoa("echo hi\n"), Wait: second });
     exec.handle(ask());
     await quiet();
@@ -122,7 +122,7 @@ describe("remote execution", () => {
     await assert.rejects(host.readFile(file));
   });
 
-  it("output is written when it is enough for a piece, or after half a second", async () => {
+  it("remote exec flushes output at 4 KiB or after 500ms", async () => {
     const { exec, written, clock, print } = createExec({ Command: "x", Wait: 60 * second });
     exec.handle(ask());
     await quiet();
@@ -140,7 +140,7 @@ describe("remote execution", () => {
     );
   });
 
-  it("a program that prints nothing shows that it lives, as often as the asker wants to hear of it", async () => {
+  it("remote exec writes an empty heartbeat every Wait interval while a command prints nothing", async () => {
     const { exec, written, clock } = createExec({ Command: "sleep 5", Wait: 2 * second });
     exec.handle(ask());
     await quiet();
@@ -149,7 +149,7 @@ describe("remote execution", () => {
     assert.deepEqual(written.slice(1), ["_rexec/s1/n1/out/00000=", "_rexec/s1/n1/out/00001="]);
   });
 
-  it("when the asker is gone the program is ended, and nothing more is written", async () => {
+  it("remote exec kills the command and logs an error when the caller's session is gone", async () => {
     const { exec, signals, state, print, end, written, lines } = createExec({ Command: "yes", Wait: second });
     exec.handle(ask());
     await quiet();
@@ -163,7 +163,7 @@ describe("remote execution", () => {
     assert.ok(lines.includes("error failed to write remote exec result"));
   });
 
-  it("what cannot be started is told as exit code 255", async () => {
+  it("remote exec reports exit code 255 for a command that cannot start", async () => {
     const { exec, written, end } = createExec({ Command: "x", Wait: second });
     exec.handle(ask());
     await quiet();
@@ -172,7 +172,7 @@ describe("remote execution", () => {
     assert.equal(written.at(-1), "_rexec/s1/n1/exit=255");
   });
 
-  it("a job that is not there is looked for with the leader, and then left", async () => {
+  it("remote exec retries a stale read of a missing job at the leader, then gives up", async () => {
     const { exec, reads, written } = createExec(undefined);
     exec.handle(ask());
     await quiet();
@@ -181,7 +181,7 @@ describe("remote execution", () => {
   });
 
   for (const job of ["nonsense", "[]", '{"Command":7}', '{"Script":"%"}', '{"Wait":1}'])
-    it(`what is no job is not acknowledged: ${job}`, async () => {
+    it(`remote exec does not acknowledge or run the invalid job ${job}`, async () => {
       const { exec, written, started, lines } = createExec(job);
       exec.handle(ask());
       await quiet();
@@ -189,7 +189,7 @@ describe("remote execution", () => {
       assert.ok(lines.includes("error failed to decode remote exec spec"));
     });
 
-  it("an event that is no request is logged and left", async () => {
+  it("remote exec logs and ignores an event with a malformed payload", async () => {
     const { exec, reads, lines } = createExec({ Command: "x" });
     exec.handle(ask("nonsense"));
     await quiet();
@@ -197,7 +197,7 @@ describe("remote execution", () => {
     assert.ok(lines.includes("error failed to decode remote exec event"));
   });
 
-  it("at most 64 jobs run at a time", async () => {
+  it("remote exec runs at most 64 jobs at a time", async () => {
     const { exec, started, lines } = createExec({ Command: "sleep", Wait: second });
     for (let job = 0; job < 70; job++) exec.handle(ask());
     await quiet();

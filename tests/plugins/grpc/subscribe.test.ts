@@ -103,8 +103,8 @@ function overRpc(instance: CheckedInstance): CheckedInstance {
   return decodeCheckedInstance(new Fields(decode(encode(encodeCheckedInstance(instance)))));
 }
 
-describe("a subscription", () => {
-  it("adds up to the answer of the query, after any commands at any moments", async () => {
+describe("gRPC Subscribe", () => {
+  it("gRPC Subscribe events converge to the health query's result after random catalog commands", async () => {
     const steps = fc.array(fc.tuple(fc.oneof(anyCommand, anyCommand, anyGatewayCommand), fc.nat(3)), {
       maxLength: 60,
       size: "max",
@@ -136,7 +136,7 @@ describe("a subscription", () => {
     await fc.assert(property, { numRuns: 60 });
   });
 
-  it("reads one instance for a change of one, however many instances and subscribers there are", async () => {
+  it("gRPC Subscribe reads only the changed instance, once for all subscribers", async () => {
     const server = serverWith();
     for (let at = 0; at < 300; at++) server.apply(register("n", { id: `web${at}` }));
     const clients = [server.subscribe("web"), server.subscribe("WEB"), server.subscribe("web", { Token: "other" })];
@@ -158,7 +158,7 @@ describe("a subscription", () => {
       );
   });
 
-  it("ends a snapshot with a state that has existed, although the service changes meanwhile", async () => {
+  it("gRPC Subscribe ends a snapshot in a consistent state when the service changes meanwhile", async () => {
     const server = serverWith();
     for (const id of ["a", "b", "c"]) server.apply(register("n", { id, tags: ["x".repeat(20_000)] }));
     const client = server.subscribe("web");
@@ -176,7 +176,7 @@ describe("a subscription", () => {
     assert.deepEqual(client.atEndOfSnapshot, ["m/d"]);
   });
 
-  it("ends for a client that falls too far behind, and goes on for the others", async () => {
+  it("gRPC Subscribe drops a slow subscriber with RESOURCE_EXHAUSTED and keeps serving the others", async () => {
     const server = serverWith();
     const [slow, fast] = [server.subscribe("web"), server.subscribe("web")];
     slow.reading = new Promise(() => {});
@@ -190,7 +190,7 @@ describe("a subscription", () => {
     assert.equal(fast.instances.get("n/web")?.service.port, 20);
   });
 
-  it("splits a batch that a client would refuse, and gives only its last part the new index", async () => {
+  it("gRPC Subscribe splits an oversized event batch and gives only its last part the new index", async () => {
     const server = serverWith();
     for (let at = 0; at < 20; at++) server.apply(register("n", { id: `web${at}`, tags: ["x".repeat(500_000)] }));
     const client = server.subscribe("web");
@@ -203,7 +203,7 @@ describe("a subscription", () => {
     );
   });
 
-  it("shows no proxies of a service that the token may not read", async () => {
+  it("gRPC Subscribe omits the proxies of a service that the token may not read", async () => {
     const server = serverWith({ hidden: "web" });
     server.apply(register("n", { kind: "connect-proxy", id: "p", service: "p", proxy: { DestinationServiceName: "web" } }));
     const clients = ["", "limited"].map((Token) => server.subscribe("web", { Topic: 2, Token }));
@@ -214,7 +214,7 @@ describe("a subscription", () => {
     );
   });
 
-  it("sends the same events for a hidden service whether it exists or not", async () => {
+  it("gRPC Subscribe does not reveal whether a service that the token may not read exists", async () => {
     const [without, withService] = [serverWith({ hidden: "web" }), serverWith({ hidden: "web" })];
     for (const port of [1, 2, 3]) withService.apply(register("n", { port }));
     const [first, second] = [without, withService].map((server) => server.subscribe("web", { Token: "limited" }));
@@ -223,7 +223,7 @@ describe("a subscription", () => {
     assert.deepEqual(second?.received, first?.received);
   });
 
-  it("makes a server that is behind its client catch up with the leader", async () => {
+  it("gRPC Subscribe catches up with the leader when the client's index is ahead of the server's", async () => {
     const server = serverWith();
     server.apply(register("n", {}));
     for (const Index of [0, 1, 2]) server.subscribe("web", { Index });
@@ -232,7 +232,7 @@ describe("a subscription", () => {
 });
 
 describe("protobuf", () => {
-  it("carries every field of an instance that the msgpack RPC carries", () => {
+  it("the protobuf encoding of CheckServiceNode carries every field that the msgpack RPC carries", () => {
     const Config = { text: "ü", number: -1.5, no: false, none: null, list: [0, "", [{}]] };
     const proxy = {
       ...{ DestinationServiceName: "db", Config, Mode: "transparent", TransparentProxy: { DialedDirectly: true } },
@@ -269,7 +269,7 @@ describe("protobuf", () => {
     assert.deepEqual(decodeCheckedInstance(decodeMessage(serviceHealth, bytes).fields("CheckServiceNode")), overRpc(instance));
   });
 
-  it("refuses any other bytes with an error of its own", () => {
+  it("protobuf decodeMessage throws only Malformed for corrupt bytes and limits nesting to 32 levels", () => {
     const valid = encodeMessage(serviceHealth, {
       CheckServiceNode: { Service: { Proxy: { Config: { a: [{ b: 1.5 }, "c"] } } } },
     });

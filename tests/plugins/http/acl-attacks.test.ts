@@ -27,7 +27,7 @@ const onExt = (Service: string) => ({ Node: "ext", Address: "127.0.0.9", Service
 const proxyFor = (DestinationServiceName: string) => ({ Kind: "connect-proxy", Port: 1, Proxy: { DestinationServiceName } });
 
 const tables: Readonly<Record<string, readonly Row[]>> = {
-  "another spelling of a path (CVE-2024-10005)": [
+  "another encoding of a KV path (CVE-2024-10005)": [
     [200, "PUT /v1/kv/app/%61"],
     [403, "GET /v1/kv/app/%67old"],
     [403, "PUT /v1/kv/app%2fgold"],
@@ -43,7 +43,7 @@ const tables: Readonly<Record<string, readonly Row[]>> = {
     [409, "PUT /v1/txn", [{ KV: { Verb: "get", Key: "app/a/../gold" } }]],
     [409, "PUT /v1/txn", [{ KV: { Verb: "set", Key: "app/a", key: "app/gold" } }]],
   ],
-  "another spelling of a name": [
+  "another letter case of a service, node or datacenter name": [
     [200, register, { Name: "WEB" }],
     [200, register, { Name: "pay-mine" }],
     [403, register, { Name: "BANK" }],
@@ -57,7 +57,7 @@ const tables: Readonly<Record<string, readonly Row[]>> = {
     [200, "GET /v1/health/service/BANK"],
     [500, "GET /v1/kv/app/gold?dc=DC1"],
   ],
-  "another way to the same rows (CVE-2022-3920)": [
+  "another route or parameter for the same data (CVE-2022-3920)": [
     [403, "GET /v1/kv/app/gold"],
     [403, "GET /v1/kv/app/gold?index=1&wait=1ms"],
     [403, "GET /v1/kv/app/gold?raw&stale"],
@@ -75,7 +75,7 @@ const tables: Readonly<Record<string, readonly Row[]>> = {
   ],
 };
 
-describe("a token gets nothing that its rules forbid", () => {
+describe("ACL bypass attempts", () => {
   const dataDir = mkdtempSync(join(tmpdir(), "acl-attacks-"));
   let agent: AgentHandle;
   let token: string;
@@ -107,7 +107,7 @@ describe("a token gets nothing that its rules forbid", () => {
   });
 
   for (const [title, rows] of Object.entries(tables))
-    it(`by ${title}`, async () => {
+    it(`ACLs cannot be bypassed with ${title}`, async () => {
       const flaws: string[] = [];
       for (const [status, line, body] of rows) {
         // A manager's read leaves its answer in the cache, and proves that there is a secret.
@@ -120,7 +120,7 @@ describe("a token gets nothing that its rules forbid", () => {
       assert.deepEqual(flaws, []);
     });
 
-  it("by a service without a name, whose checks would be those of the node", async () => {
+  it("PUT /v1/txn cannot delete a read-only node's checks through a service without a name", async () => {
     await put(managementSecret, "catalog/register", '{"Node":"safe","Address":"127.0.0.7","Check":{"Name":"disk"}}');
     await send(
       token,
@@ -130,7 +130,7 @@ describe("a token gets nothing that its rules forbid", () => {
     assert.match(await send(token, "GET /v1/health/node/safe"), /"disk"/);
   });
 
-  it("by a byte order mark, which a decoder would drop between the ACL layer and the catalog", async () => {
+  it("PUT /v1/catalog/register cannot replace a denied service by putting a byte order mark before its ID", async () => {
     // The log decodes long texts in another way than short ones.
     const ID = "_nomad-task-".padEnd(80, "0");
     const far = (Service: object) => ({ Node: "far", SkipNodeUpdate: true, Service });
@@ -149,7 +149,7 @@ describe("a token gets nothing that its rules forbid", () => {
     ["on/n1/service/maintenance/x?enable=true"],
   ];
   for (const [path, body = {}] of races)
-    it(`by ${path}, while the registration of another service under that ID waits for the disk`, async () => {
+    it(`PUT /v1/agent/${path} returns 403 while a denied service is taking over the ID`, async () => {
       const registerAs = (name: string) => agent.local.registerService({ id: "x", name, checks: [{ ttl: 3_600_000 }] });
       await registerAs("web");
       const earlier = ["web", "web", "bank"].map(registerAs);

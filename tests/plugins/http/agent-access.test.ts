@@ -59,14 +59,14 @@ describe("an agent that denies by default", () => {
   });
   after(() => agent.stop());
 
-  it("has no route that does not state its needs", () => {
+  it("every built-in HTTP route declares its ACL requirement", () => {
     assert.deepEqual(
       routes().filter(({ needs }) => needs === undefined),
       [],
     );
   });
 
-  it("serves an unknown token on the open routes alone (CVE-2020-7955), and never repeats a secret", async () => {
+  it("only open HTTP routes serve an unknown token (CVE-2020-7955), and no response or log has a secret", async () => {
     const served: string[] = [];
     const said: string[] = [];
     for (const { path, methods } of routes()) {
@@ -96,14 +96,14 @@ describe("an agent that denies by default", () => {
     );
   });
 
-  it("keeps a secret that is mistaken for an accessor out of the log", async () => {
+  it("the HTTP request log redacts a SecretID that is passed as an AccessorID", async () => {
     for (const call of ["GET /v1/acl/token/", "DELETE /v1/acl/token/", "GET /v1/acl/suggest?accessor="])
       await statusOf("", call + canary);
     assert.ok(lines.join().includes(`/v1/acl/token/${canary.slice(0, 8)}<hidden>`));
     assert.ok(!lines.join().includes(canary));
   });
 
-  it("does not redirect a URL with a token", async () => {
+  it("the HTTP API does not redirect a URL that contains ?token", async () => {
     assert.equal(await statusOf("", `GET /v1//agent/self?token=${recovery}`), 200);
     const refused = await ask("", `PUT /v1/kv//a?token=${canary}`);
     assert.deepEqual([refused.status, (await refused.text()).includes(canary)], [400, false]);
@@ -111,7 +111,7 @@ describe("an agent that denies by default", () => {
     assert.deepEqual([head.status, head.headers.get("location")], [400, null]);
   });
 
-  it("closes the route of a plugin unless that opens it", async () => {
+  it("a plugin's HTTP route requires agent:read or agent:write unless it is declared open", async () => {
     const reader = await tokenWith(agent.fetch, 'agent "n1" { policy = "read" }');
     const asked = [
       statusOf("", "GET /v1/silent"),
@@ -122,7 +122,7 @@ describe("an agent that denies by default", () => {
     assert.deepEqual(await Promise.all(asked), [403, 200, 403, 200]);
   });
 
-  it("ends streams and waits when their token is revoked", async () => {
+  it("revoking a token ends its blocking agent queries and its monitor and metrics streams", async () => {
     const token = await tokenWith(agent.fetch, `agent "n1" { policy = "read" } ${writesWeb}`);
     await ask(managementSecret, "PUT /v1/agent/service/register", { Name: "web" });
     const hash = (await ask(token, "GET /v1/agent/service/web")).headers.get("x-consul-contenthash");
@@ -140,7 +140,7 @@ describe("an agent that denies by default", () => {
     await untilCatalogHas("consul");
   });
 
-  it("syncs a service with the token of its request, and removes it even after that is revoked", async () => {
+  it("anti-entropy syncs a service with its request's token and deregisters it even after revocation", async () => {
     const token = await tokenWith(agent.fetch, writesWeb);
     await ask(token, "PUT /v1/agent/service/register", { Name: "web", Token: managementSecret });
     assert.equal(agent.api.local.services.get("web")?.token, token);
@@ -153,7 +153,7 @@ describe("an agent that denies by default", () => {
     assert.doesNotMatch(lines.join(), /Service deregistration blocked by ACLs/);
   });
 
-  it("tells a token, but not the anonymous one, that a list was filtered", async () => {
+  it("GET /v1/agent/members sets X-Consul-Results-Filtered-By-ACLs, but not for the anonymous token", async () => {
     const header = async (token: string) =>
       (await ask(token, "GET /v1/agent/members")).headers.get("x-consul-results-filtered-by-acls");
     assert.deepEqual(await Promise.all([await tokenWith(agent.fetch, writesWeb), "", managementSecret].map(header)), [
@@ -163,7 +163,7 @@ describe("an agent that denies by default", () => {
     ]);
   });
 
-  it("gives a program that embeds it no more than its token allows", async () => {
+  it("the embedded agent API enforces ACLs for snapshots, join codes and remote repairs", async () => {
     const denied = { code: "permission-denied" };
     await assert.rejects(async () => agent.api.snapshots?.save({ stale: true }), denied);
     await assert.rejects(joinCodesAt(agent).create(), /403 Permission denied/);
@@ -172,7 +172,7 @@ describe("an agent that denies by default", () => {
     await agent.on("n1", { token: managementSecret }).setMaintenance(false);
   });
 
-  it("syncs when it is given a token, uses that of files for files alone, and keeps it", async () => {
+  it("the config_file_service_registration token syncs only configured services and is persisted", async () => {
     const dataDir = mkdtempSync(join(tmpdir(), "agent-tokens-"));
     const file = join(dataDir, "acl-tokens.json");
     const config = { acl: { ...aclConfig.acl, enable_token_persistence: true }, services: [{ name: "filed" }] };

@@ -31,10 +31,10 @@ async function start() {
   return { agent, put, get, web, rows };
 }
 
-describe("the token of a service, at an agent,", () => {
+describe("a service token on the /v1/agent routes", () => {
   const ids = ["kv", "KV", "\u212av", "KV-sidecar-proxy", "far", "FAR-sidecar-proxy", "Consul", "SERVICE:kv", "serfhealth"];
 
-  it("changes no row of another service, whichever ID it gives to whichever kind of registration", () =>
+  it("a service token cannot change another service through colliding service or check IDs at the agent", () =>
     withAgent(async ({ put, web, rows }) => {
       const before = await rows();
       const failing = { TTL: "1h", Status: "critical" };
@@ -60,14 +60,14 @@ describe("the token of a service, at an agent,", () => {
       }
     }));
 
-  it("cannot alias a local service that it may not read", () =>
+  it("a service token cannot register an alias check for a local service that it may not read", () =>
     withAgent(async ({ put, web }) => {
       assert.equal(await put(web, "agent/service/register", { Name: "web", Check: { AliasService: "KV" } }), 403);
       assert.equal(await put(web, "agent/service/register", { Name: "web" }), 200);
       assert.equal(await put(web, "agent/check/register", { Name: "a", ServiceID: "web", AliasService: "kv" }), 403);
     }));
 
-  it("cannot keep the maintenance check of a service ID that it gives up", () =>
+  it("a service token cannot register a check under another service's maintenance check ID", () =>
     withAgent(async ({ put, web }) => {
       for (const ID of ["web", "db"]) await put(web, "agent/service/register", { ID, Name: "web" });
       const CheckID = "_service_maintenance:db";
@@ -78,7 +78,7 @@ describe("the token of a service, at an agent,", () => {
       }
     }));
 
-  it("loses its checks when the ID passes to another service", () =>
+  it("the agent removes a service's checks when a service of another name takes over its ID", () =>
     withAgent(async ({ put, get, web }) => {
       await put(web, "agent/service/register", { ID: "db", Name: "web", Check: { ...check, CheckID: "planted" } });
       assert.match(await get("health/node/n1"), /planted/);
@@ -87,7 +87,7 @@ describe("the token of a service, at an agent,", () => {
       assert.doesNotMatch(await get("health/node/n1"), /planted/);
     }));
 
-  it("updates and removes its own service under an ID in any case", () =>
+  it("a service token updates and deregisters its own service under any letter case of the ID", () =>
     withAgent(async ({ put, get, web }) => {
       await put(web, "agent/service/register", { ID: "Web", Name: "web", Port: 1, Check: check });
       await put(web, "agent/service/register", { ID: "WEB", Name: "web", Port: 2, Check: check });
@@ -99,8 +99,8 @@ describe("the token of a service, at an agent,", () => {
     }));
 });
 
-describe("a service that an agent sends without updating its node", () => {
-  it("is refused if another member has the node's name", () =>
+describe("catalog registration with SkipNodeUpdate", () => {
+  it("an agent's catalog registration with SkipNodeUpdate is rejected if another node has its name", () =>
     withAgent(async ({ put, web }) => {
       await put(managementSecret, "catalog/register", { Node: "c1", Address: "10.0.0.9" });
       const ofAgent = { ID: "00000000-0000-0000-0000-000000000001", NodeMeta: { "consul-network-segment": "" } };

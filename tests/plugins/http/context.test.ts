@@ -35,16 +35,16 @@ function ask(readShared: (read: SharedRead<"nodes", object>) => Promise<object>,
   return { hot, reply };
 }
 
-describe("the target of a shared read", () => {
-  it("is remembered while its first reader still waits", () => {
+describe("serveShared and the request target cache", () => {
+  it("serveShared caches a request target while its first blocking query is still waiting", () => {
     assert.ok(ask(() => new Promise(() => {}), { dependsOnlyOnTarget: true }).hot.get(path));
   });
 
-  it("is not remembered unless its route allows that", () => {
+  it("serveShared does not cache a request target without dependsOnlyOnTarget", () => {
     assert.equal(ask(() => new Promise(() => {}), {}).hot.get(path), undefined);
   });
 
-  it("is not remembered with the stale read that has stood in for want of a leader", async () => {
+  it("serveShared does not cache a request target after falling back to a stale read without a leader", async () => {
     const { hot, reply } = ask(
       async ({ options }) => {
         if (options.consistency !== "stale") throw new AgentError("no-leader", { message: "No cluster leader" });

@@ -31,7 +31,7 @@ function watch(agent: AgentUnderTest, target: string, signal?: AbortSignal) {
 }
 
 describe("/v1/event/list", () => {
-  it("the index is the two halves of the newest event's ID folded together, and 1 when there is none", async () => {
+  it("GET /v1/event/list derives its index from the newest event's ID, or returns 1 without events", async () => {
     const agent = await createAgentUnderTest();
     assert.equal((await ask(agent, "/v1/event/list")).headers.get("x-consul-index"), "1");
     const { ID } = (await (await fire(agent, "a")).json()) as { readonly ID: string };
@@ -40,7 +40,7 @@ describe("/v1/event/list", () => {
     assert.equal((await ask(agent, "/v1/event/list")).headers.get("x-consul-index"), String(folded));
   });
 
-  it("a reader with the present index waits for the next event; with any other it is answered at once", async () => {
+  it("GET /v1/event/list blocks for the next event only when given the current index", async () => {
     const agent = await createAgentUnderTest();
     const index = await indexAfter(agent, "first");
     const behind = watch(agent, "/v1/event/list?index=99");
@@ -55,7 +55,7 @@ describe("/v1/event/list", () => {
     assert.notEqual(waiting.index, index);
   });
 
-  it("an event of another name does not wake who waits for one", async () => {
+  it("GET /v1/event/list?name keeps blocking when an event of another name is fired", async () => {
     const agent = await createAgentUnderTest();
     const waiting = watch(agent, "/v1/event/list?name=wanted&index=1");
     await settle();
@@ -67,7 +67,7 @@ describe("/v1/event/list", () => {
     assert.deepEqual(waiting.names, ["wanted"]);
   });
 
-  it("who waits is answered unchanged after `wait`, ten minutes when it says nothing, and never later", async () => {
+  it("GET /v1/event/list blocks for ?wait, with a default and maximum of 10 minutes", async () => {
     for (const [wait, millis] of [
       ["&wait=2s", 2000],
       ["", 600_000],
@@ -83,7 +83,7 @@ describe("/v1/event/list", () => {
     }
   });
 
-  it("a client that goes away leaves no timer and no follower", async () => {
+  it("GET /v1/event/list cancels its timer when a blocked client disconnects", async () => {
     const agent = await createAgentUnderTest();
     const before = agent.clock.pending;
     const client = new AbortController();

@@ -45,8 +45,8 @@ async function agentThatSays(asked: string[]): Promise<AgentUnderTest> {
   return agent;
 }
 
-describe("the evidence behind failures", () => {
-  it("is told with wall times, whole milliseconds and null for what has not happened", async () => {
+describe("/v1/agent/evidence", () => {
+  it("GET /v1/agent/evidence returns timestamps, whole milliseconds and null for unset times", async () => {
     const agent = await agentThatSays([]);
     const response = await ask(agent, { target: "/v1/agent/evidence" });
     assert.equal(response.status, 200);
@@ -60,7 +60,7 @@ describe("the evidence behind failures", () => {
     );
   });
 
-  it("names only the members that the token may read", async () => {
+  it("GET /v1/agent/evidence names only the members that the token may read", async () => {
     const agent = await agentThatSays([]);
     const seenBy = async (node: string) => {
       const access = { allows: (_resource: string, _action: string, name: string) => name === node };
@@ -71,7 +71,7 @@ describe("the evidence behind failures", () => {
     assert.deepEqual((await seenBy('a "b"')).match(/node-.|hidden/g), ["hidden", "hidden", "hidden", "hidden"]);
   });
 
-  it("is asked of one member, and of the other pool", async () => {
+  it("GET /v1/agent/evidence selects a member with ?node and the WAN pool with ?wan", async () => {
     const asked: string[] = [];
     const agent = await agentThatSays(asked);
     await ask(agent, { target: "/v1/agent/evidence?node=node-b" });
@@ -79,7 +79,7 @@ describe("the evidence behind failures", () => {
     assert.deepEqual(asked, ["lan node-b", "wan undefined"]);
   });
 
-  it("is refused by an agent without gossip, and to any method but GET", async () => {
+  it("/v1/agent/evidence returns 501 without gossip and 405 for PUT", async () => {
     const agent = await createAgentUnderTest();
     assert.equal((await ask(agent, { target: "/v1/agent/evidence" })).status, 501);
     assert.equal((await ask(agent, { method: "PUT", target: "/v1/agent/evidence", body: "" })).status, 405);

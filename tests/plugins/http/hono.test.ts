@@ -68,13 +68,13 @@ describe("Hono in a plugin", () => {
   });
   after(() => agent.stop());
 
-  it("gives an app the rest of the path, behind the default ACLs of a route", async () => {
+  it("honoRoute passes the rest of the path to a Hono app and applies the default route ACLs", async () => {
     assert.equal(await (await fetch(`${agent.url}/v1/app/a/b`, { headers: manager })).text(), "/a/b");
     assert.equal((await fetch(`${agent.url}/v1/app/a/b`)).status, 403);
     assert.equal(await statusOf("/v1/app/a%2F..%2Fb"), 400);
   });
 
-  it("runs middleware for each spelling of its path", async () => {
+  it("Hono middleware runs for percent-encoded and double-slash forms of its path", async () => {
     for (const path of [
       "/v1/kv/closed/a",
       "/v1/%6bv/closed/a",
@@ -85,13 +85,13 @@ describe("Hono in a plugin", () => {
       assert.equal(await statusOf(path), 401, path);
   });
 
-  it("passes on the headers that middleware sets, and a body that it has read", async () => {
+  it("Hono middleware can set request headers and read the body before the route does", async () => {
     assert.equal((await fetch(`${agent.url}/v1/kv/signed-in`, { method: "PUT", body: "value" })).status, 200);
     assert.equal(await (await fetch(`${agent.url}/v1/kv/signed-in?raw`)).text(), "value");
     assert.deepEqual(bodies, ["value"]);
   });
 
-  it("keeps compression, the length of HEAD, and streams", async () => {
+  it("Hono middleware preserves compression, the Content-Length of HEAD and streaming responses", async () => {
     const self = await fetch(`${agent.url}/v1/agent/self`, { headers: { ...manager, "Accept-Encoding": "gzip" } });
     assert.ok("Config" in ((await self.json()) as object));
     const head = await agent.fetch("/v1/status/leader", { method: "HEAD" });
@@ -101,14 +101,14 @@ describe("Hono in a plugin", () => {
     await monitor.body?.cancel();
   });
 
-  it("answers 500 if middleware fails, and goes on", async () => {
+  it("failing Hono middleware causes a 500 and the agent keeps serving", async () => {
     assert.equal(await statusOf("/v1/kv/broken"), 500);
     assert.equal(await statusOf("/v1/kv/forgotten", "PUT"), 500);
     assert.equal(await statusOf("/v1/status/leader", "TRACE"), 405);
     assert.equal(await statusOf("/v1/status/leader"), 200);
   });
 
-  it("keeps the length and the spelling of headers of a reply that middleware has not read", async () => {
+  it("Hono middleware preserves Content-Length and header name case of a response it does not read", async () => {
     await fetch(`${agent.url}/v1/kv/open`, { method: "PUT", body: "value", headers: manager });
     const socket = connect(Number(new URL(agent.url ?? "").port), "127.0.0.1");
     const token = `X-Consul-Token: ${managementSecret}\r\n`;
@@ -118,7 +118,7 @@ describe("Hono in a plugin", () => {
       assert.match(reply, line);
   });
 
-  it("streams the reply of an app, and ends it when the client leaves", async () => {
+  it("honoRoute streams a Hono app's response and aborts it when the client disconnects", async () => {
     const ended = new Promise<void>((resolve) => (onStreamEnded = resolve));
     const socket = connect(Number(new URL(agent.url ?? "").port), "127.0.0.1");
     socket.write(`GET /v1/app/endless HTTP/1.1\r\nHost: localhost\r\nX-Consul-Token: ${managementSecret}\r\n\r\n`);
@@ -126,7 +126,7 @@ describe("Hono in a plugin", () => {
     await ended;
   });
 
-  it("lets a plugin replace a route of one of our plugins", async () => {
+  it("a plugin can replace an HTTP route of a built-in plugin", async () => {
     assert.equal(await (await agent.fetch("/v1/acl/login", { headers: manager })).text(), "replaced");
   });
 });

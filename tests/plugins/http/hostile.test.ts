@@ -80,7 +80,7 @@ const excluded = /[?&](?:index|hash)=|\/leave/;
 const ourFault = /assertion failed|unreachable|undefined|is not a function|Cannot read|TypeError|\[object/;
 
 describe("hostile requests", () => {
-  it("any target by either way gets an answer that is not our fault", async () => {
+  it("the HTTP API handles random paths and query strings without an internal error", async () => {
     const agent = await createAgentUnderTest();
     await fc.assert(
       fc.asyncProperty(method, path, query, fc.string({ maxLength: 40 }), async (verb, somePath, someQuery, body) => {
@@ -96,7 +96,7 @@ describe("hostile requests", () => {
     );
   });
 
-  it("any bytes as a body get an answer that is not our fault", async () => {
+  it("the HTTP API handles random PUT bodies without an internal error", async () => {
     const agent = await createAgentUnderTest();
     const targets = [
       "/v1/catalog/register",
@@ -125,7 +125,7 @@ describe("hostile requests", () => {
     );
   });
 
-  it("the API never throws, whatever the target", async () => {
+  it("the HTTP handler never throws on an arbitrary request target", async () => {
     const agent = await createAgentUnderTest();
     await fc.assert(
       fc.asyncProperty(method, fc.string(), async (verb, target) => {
@@ -137,11 +137,11 @@ describe("hostile requests", () => {
 });
 
 describe("parsers", () => {
-  it("any string is a target or is refused", () => {
+  it("parseTarget never throws on a random string", () => {
     fc.assert(fc.property(fc.string(), (target) => void parseTarget(target)));
   });
 
-  it("a clean target is its own redirect's end", () => {
+  it("parseTarget redirects an unclean path to a location that needs no further redirect", () => {
     fc.assert(
       fc.property(path, (target) => {
         const first = parseTarget(target);
@@ -152,11 +152,11 @@ describe("parsers", () => {
     );
   });
 
-  it("any string is a query string or is refused", () => {
+  it("parseQueryString never throws on a random string", () => {
     fc.assert(fc.property(fc.string(), (raw) => void parseQueryString(raw)));
   });
 
-  it("an encoded query string reads back as it was", () => {
+  it("parseQueryString and encode round-trip random parameters", () => {
     fc.assert(
       fc.property(fc.dictionary(fc.string({ minLength: 1 }), fc.string()), (fields) => {
         const wellFormed = (value: string): boolean => !/\p{Surrogate}/u.test(value);
@@ -168,7 +168,7 @@ describe("parsers", () => {
     );
   });
 
-  it("every string is written as JSON that reads back, with Go's escapes", () => {
+  it("jsonString round-trips any string and escapes HTML characters as Go does", () => {
     fc.assert(
       fc.property(fc.string({ unit: "binary" }), (given) => {
         const written = jsonString(given);
@@ -178,7 +178,7 @@ describe("parsers", () => {
     );
   });
 
-  it("indented JSON means what the compact one meant", () => {
+  it("indentJson formats random JSON like JSON.stringify with four spaces", () => {
     fc.assert(
       fc.property(fc.json(), (json) => {
         const compact = JSON.stringify(JSON.parse(json));

@@ -23,7 +23,7 @@ const shop = [
 ];
 
 for (const padding of [0, shortRowsMax]) {
-  describe(`a catalog with ${padding} further services`, () => {
+  describe(`/v1/internal/ui with ${padding} extra services`, () => {
     let agent: AgentHandle;
     const get = (path: string) => agent.fetch(`/v1/internal/ui/${path}`);
     const lists = async (path: string) => (await (await get(path)).json()) as Record<string, Record<string, unknown>[]>;
@@ -36,7 +36,7 @@ for (const padding of [0, shortRowsMax]) {
     });
     after(() => agent.stop());
 
-    it("has an overview in which nodes and instances count by their own worst check", async () => {
+    it("GET /v1/internal/ui/catalog-overview counts each node and instance by its own worst check", async () => {
       const { Nodes, Services = [], Checks = [] } = await lists("catalog-overview");
       assert.deepEqual(Nodes, [{ Total: 2, Passing: 1, Warning: 1, Critical: 0 }]);
       assert.equal(Services.length, 6 + padding);
@@ -45,19 +45,19 @@ for (const padding of [0, shortRowsMax]) {
       assert.deepEqual(Checks[1], { Name: "alive", Total: 2, Passing: 1, Warning: 0, Critical: 1 });
     });
 
-    it("has a topology with the current verdict of the intentions on each call", async () => {
+    it("GET /v1/internal/ui/service-topology reflects the current intentions", async () => {
       const verdicts = async () => (await (await get("service-topology/api?kind=&stale")).text()).match(/(?<="Allowed": ?)\w+/g);
       assert.equal((await verdicts())?.join(), "true,true");
       await agent.fetch("/v1/connect/intentions/exact?source=*&destination=db", { method: "PUT", body: '{"Action":"deny"}' });
       assert.equal((await verdicts())?.join(), "false,true");
     });
 
-    it("has a topology with the protocol of the service's defaults", async () => {
+    it("GET /v1/internal/ui/service-topology returns the protocol from service-defaults", async () => {
       await agent.fetch("/v1/config", { method: "PUT", body: '{"Kind":"service-defaults","Name":"api","Protocol":"grpc"}' });
       assert.equal((await lists("service-topology/api?kind="))["Protocol"], "grpc");
     });
 
-    it("has a topology that follows the proxies, and counts their checks with their service", async () => {
+    it("GET /v1/internal/ui/service-topology follows upstreams and counts a proxy's checks with its service", async () => {
       const around = async (name: string) => {
         const { Upstreams = [], Downstreams = [] } = await lists(`service-topology/${name}?kind=`);
         return [Upstreams, Downstreams].map((side) =>

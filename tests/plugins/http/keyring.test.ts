@@ -59,7 +59,7 @@ describe("/v1/operator/keyring", () => {
     ["POST", "?relay-factor=1", `{"RelayFactor":9}`, { ...list, operation: "install", relayFactor: 1 }],
   ];
   for (const [method, target, body, expected] of asks)
-    it(`${method} ${target} ${body ?? ""}`.trim(), async () => {
+    it(`the keyring receives ${method} /v1/operator/keyring${target} ${body ?? ""}`.trim(), async () => {
       const { asked, status } = await ask(method, target, body);
       assert.deepEqual([status, asked], [200, [expected]]);
     });
@@ -108,12 +108,12 @@ describe("/v1/operator/keyring", () => {
       ["PATCH", "", json, 405, "method PATCH not allowed"],
     ];
   for (const [method, target, body, status, said] of refused)
-    it(`refuses ${method} ${target} ${body ?? ""}`.trim(), async () => {
+    it(`the HTTP API rejects ${method} /v1/operator/keyring${target} ${body ?? ""}`.trim(), async () => {
       const answer = await ask(method, target, body);
       assert.deepEqual([answer.status, answer.body, answer.asked], [status, said, []]);
     });
 
-  it("a list has the WAN first as it comes, with what members said", async () => {
+  it("GET /v1/operator/keyring lists the pools in order, with their keys and the members' messages", async () => {
     const answers = [
       { ...pool, wan: true, keys: { b: 1, a: 2 }, messages: { "n2.dc1": "truncated <1>" } },
       { ...pool, segment: "alpha" },
@@ -127,7 +127,7 @@ describe("/v1/operator/keyring", () => {
     );
   });
 
-  it("pools with an error make it a 500 that names each with its members, and no other", async () => {
+  it("/v1/operator/keyring returns 500 listing only the failed pools and their members' messages", async () => {
     const error = "2/2 nodes reported failure";
     const messages = { n2: "Requested key is not in the keyring", n1: "Requested key is not in the keyring" };
     const answers = [
@@ -146,7 +146,7 @@ describe("/v1/operator/keyring", () => {
     }
   });
 
-  it("a change that all did is answered by nothing; a client has no keys to offer", async () => {
+  it("/v1/operator/keyring returns an empty 200 for a successful change, and 500 at a client agent", async () => {
     assert.deepEqual(await ask("POST", "", json).then(({ status, type, body }) => [status, type, body]), [200, null, ""]);
     const { status, body } = await ask("GET", "", undefined, "client");
     assert.deepEqual([status, body], [500, "keyring operations must run against a server node"]);

@@ -2,13 +2,13 @@ import { logFinished, redact } from "../../../plugins/http/log.ts";
 import type { Logger } from "../../../core/ports/telemetry.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
-describe("the log of requests", () => {
-  it("hides the secret of a legacy token, also after a user's mistake", () => {
+describe("the HTTP request log", () => {
+  it("the HTTP request log redacts a legacy token in the path, even with doubled slashes", () => {
     for (const path of ["/v1/acl/info/", "//v1/acl//info/", "/v1/acl/rules/translate/"])
       assert.equal(redact(`${path}secret?pretty`), `${path}<hidden>?pretty`);
   });
 
-  it("hides a secret wherever a target can have one", () => {
+  it("the HTTP request log redacts secrets in every query parameter and path that can carry one", () => {
     const urls: unknown[] = [];
     const logger: Logger = {
       log: (_level, _message, fields) => urls.push(fields?.["url"]),

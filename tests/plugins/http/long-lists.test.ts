@@ -14,9 +14,9 @@ function inPieces(items: readonly (string | undefined)[], pretty: boolean): { re
   }
 }
 
-describe("a long list", () => {
+describe("chunked JSON encoding", () => {
   for (const count of [0, 1, 2, 5000]) {
-    it(`of ${count} items is the same in pieces`, () => {
+    it(`jsonPieces encodes ${count} items to the same text as jsonArray`, () => {
       const items = Array.from({ length: count }, (_, at) => `ü<${at}>😀`);
       const compact = jsonArray(items, write);
       assert.equal(inPieces(items, false).whole, compact);
@@ -26,7 +26,7 @@ describe("a long list", () => {
   }
 
   for (const count of [0, 1, 15, 16, 500]) {
-    it(`of ${count} services on a node is the same in pieces`, () => {
+    it(`jsonObjectPieces encodes a node with ${count} services to the same text as unchunked encoding`, () => {
       const services = Array.from({ length: count }, (_, at) => `s${at}`);
       const parts = function* (): Generator<string> {
         yield `${yield* listParts('{"Node":{"ID":"a"},"Services":[', services, write)}]}`;
@@ -41,7 +41,7 @@ describe("a long list", () => {
     });
   }
 
-  it("lets others have their turn after each piece, and where there is nothing to show", () => {
+  it("jsonPieces yields between chunks and at each skipped item", () => {
     assert.ok(inPieces(Array.from({ length: 5000 }, String), false).turns > 3);
     assert.equal(inPieces([undefined, "a", undefined], false).turns, 2);
   });

@@ -15,8 +15,8 @@ function readable(snapshot: Partial<ReturnType<ReadableMetrics["snapshot"]>>): R
   return { ...noMetrics, snapshot: () => ({ ...nothing, at, intervalMillis: 10_000, ...snapshot }), totals: () => undefined };
 }
 
-describe("an interval as JSON", () => {
-  it("has the fields of go-metrics in their order, and a time of day in UTC", () => {
+describe("metricsJson", () => {
+  it("metricsJson writes the fields of go-metrics in order, with a UTC timestamp", () => {
     assert.equal(
       metricsJson(readable({ counters: [aggregate] })),
       '{"Timestamp":"2026-11-20 17:37:50 +0000 UTC","Gauges":[],"Points":[],"Counters":[{"Name":"a","Count":2,"Rate":0.3,"Sum":3,' +
@@ -24,7 +24,7 @@ describe("an interval as JSON", () => {
     );
   });
 
-  it("lists each kind by name, then labels", () => {
+  it("metricsJson sorts gauges by name, then by labels", () => {
     const gauge = (name: string, labels = {}) => ({ name, labels, value: 1 });
     const gauges = [gauge("b"), gauge("a", { x: "2" }), gauge("a"), gauge("a", { x: "1" })];
     const shown = JSON.parse(metricsJson(readable({ gauges }))).Gauges;
@@ -44,15 +44,15 @@ describe("an interval as JSON", () => {
     [Number.POSITIVE_INFINITY, "0"],
   ];
   for (const [value, text] of values) {
-    it(`writes the 32-bit gauge ${value} as ${text}`, () => {
+    it(`metricsJson writes the 32-bit gauge ${value} as ${text}`, () => {
       const json = metricsJson(readable({ gauges: [{ name: "a", labels: {}, value: Math.fround(value) }] }));
       assert.equal(/"Value":([^,]*)/.exec(json)?.[1], text);
     });
   }
 });
 
-describe("totals for Prometheus", () => {
-  it("are families sorted by name, with help, type and lines", () => {
+describe("prometheusText", () => {
+  it("prometheusText writes metric families sorted by name, with HELP and TYPE lines", () => {
     const text = prometheusText({
       counters: [
         { ...aggregate, name: "consul.b", labels: { service: "web" }, sum: 2 },
@@ -81,7 +81,7 @@ consul_vm_raft_last_index 2.0248304e+07
     );
   });
 
-  it("a label's value stays one line, and a name one that Prometheus takes", () => {
+  it("prometheusText escapes label values and sanitizes metric names", () => {
     const counters = [{ ...aggregate, name: 'serf.events.a"\n{}é', labels: { service: 'x"y\\z\nforged 1' } }];
     assert.equal(
       prometheusText({ ...nothing, counters }).split("\n")[2],
@@ -89,7 +89,7 @@ consul_vm_raft_last_index 2.0248304e+07
     );
   });
 
-  it("of two names that are written alike and differ in type the first counts", () => {
+  it("prometheusText keeps only the first of two metrics of different types with the same sanitized name", () => {
     const text = prometheusText({
       ...nothing,
       gauges: [{ name: "a.b", labels: {}, value: 1 }],
@@ -99,8 +99,8 @@ consul_vm_raft_last_index 2.0248304e+07
   });
 });
 
-describe("requests", () => {
-  it("are named by method and route, with _ for what follows a route that goes on", () => {
+describe("HTTP request metrics", () => {
+  it("routeName turns a route into a metric name, with _ for a trailing path parameter", () => {
     assert.deepEqual(["/v1/kv/", "/v1/agent/health/service/name/", "/v1/txn"].map(routeName), [
       "v1.kv._",
       "v1.agent.health.service.name._",
@@ -108,7 +108,7 @@ describe("requests", () => {
     ]);
   });
 
-  it("of the catalog are counted one by one, and how they went, as Consul 1.8.7 does: with a name or two of its own", () => {
+  it("RouteMetrics counts catalog requests, successes and errors under the names of Consul 1.8.7", () => {
     const metrics = new CountedMetrics();
     for (const path of ["/v1/catalog/connect/", "/v1/catalog/service/", "/v1/catalog/nodes"]) {
       const route = new RouteMetrics(metrics, path, "n1");
@@ -125,7 +125,7 @@ describe("requests", () => {
     });
   });
 
-  it("of methods that nobody knows are not counted: there is no end of them", () => {
+  it("RouteMetrics creates no metric for an unknown HTTP method", () => {
     const asked: string[] = [];
     const sample: typeof noMetrics.sample = (name) => {
       asked.push(name);
@@ -148,7 +148,7 @@ describe("/v1/agent/metrics/stream", () => {
     return { clock, client, reader: (stream as ReadableStream<Uint8Array>).getReader() };
   };
 
-  it("gives one line for each interval, when it is over", async () => {
+  it("GET /v1/agent/metrics/stream writes a JSON line when an interval ends", async () => {
     const { clock, reader } = begin();
     const line = reader.read();
     await clock.advance(9_999);
@@ -157,7 +157,7 @@ describe("/v1/agent/metrics/stream", () => {
     assert.match(new TextDecoder().decode((await line).value), /^\{"Timestamp":.*\}\n$/);
   });
 
-  it("ends with its client, and leaves no timer", async () => {
+  it("GET /v1/agent/metrics/stream ends when the client disconnects and leaves no timer", async () => {
     const { clock, client, reader } = begin();
     const line = reader.read();
     await settle();

@@ -15,7 +15,7 @@ function readerOf(response: Response) {
 }
 
 describe("/v1/agent/monitor", () => {
-  it("answers at once, and then gives each line as it is written", async () => {
+  it("GET /v1/agent/monitor responds at once and streams new log lines of level info and above", async () => {
     const agent = await createAgentUnderTest();
     agent.writeLog("info", "before");
     const response = await monitor(agent);
@@ -31,21 +31,21 @@ describe("/v1/agent/monitor", () => {
     assert.equal(await later, "three\n");
   });
 
-  it("is not compressed, whatever the client accepts: lines would wait for a block to fill", async () => {
+  it("GET /v1/agent/monitor is not compressed even if the client accepts gzip", async () => {
     const agent = await createAgentUnderTest();
     const { read } = readerOf(await monitor(agent, "?loglevel=debug", { headers: { "Accept-Encoding": "gzip" } }));
     agent.writeLog("debug", "plain");
     assert.equal(await read(), "plain\n");
   });
 
-  it("reaches a socket as a stream", async () => {
+  it("GET /v1/agent/monitor returns a stream to the socket handler", async () => {
     const agent = await createAgentUnderTest();
     const { stream } = await askDirectly(agent, { target: "/v1/agent/monitor" });
     agent.writeLog("info", "one");
     assert.equal(await readerOf(new Response(stream)).read(), "one\n");
   });
 
-  it("a client that does not read is 512 lines behind at most; the rest is dropped and counted in the log", async () => {
+  it("GET /v1/agent/monitor buffers at most 512 lines for a slow client", async () => {
     const agent = await createAgentUnderTest();
     const { read, cancel } = readerOf(await monitor(agent));
     for (let line = 0; line < 600; line++) agent.writeLog("info", `line ${line}`);
@@ -54,7 +54,7 @@ describe("/v1/agent/monitor", () => {
     assert.equal(agent.followers(), 0);
   });
 
-  it("a client that goes away is followed by nobody", async () => {
+  it("GET /v1/agent/monitor unsubscribes from the log when the client disconnects", async () => {
     const agent = await createAgentUnderTest();
     const client = new AbortController();
     const response = await monitor(agent, "", { signal: client.signal });
@@ -70,7 +70,7 @@ describe("/v1/agent/monitor", () => {
     ["ERR", "error"],
     ["Warn", "warn"],
   ] as const)
-    it(`takes the level ${given}`, async () => {
+    it(`GET /v1/agent/monitor accepts loglevel=${given}`, async () => {
       const agent = await createAgentUnderTest();
       const { read } = readerOf(await monitor(agent, `?loglevel=${given}`));
       agent.writeLog(level, "yes");

@@ -17,7 +17,7 @@ assert.ok(routes.includes("/v1/kv/"));
 const agent = await createAgentUnderTest("", [...routes.map(echo), { ...echo("/page/"), kind: "page" }]);
 
 describe("the name in a path", () => {
-  it("reaches every route unchanged, if it is escaped", () =>
+  it("the HTTP router passes any percent-encoded name to every route unchanged", () =>
     fc.assert(
       fc.asyncProperty(oddName, async (name) => {
         for (const route of routes) {
@@ -28,7 +28,7 @@ describe("the name in a path", () => {
       runs,
     ));
 
-  it("passes the class Request unchanged, as our clients escape it", () =>
+  it("escapeExactPath keeps any KV key intact through the URL normalization of a fetch Request", () =>
     fc.assert(
       fc.asyncProperty(oddName, async (name) => {
         const response = await ask(agent, { method: "DELETE", target: escapeExactPath(`/v1/kv/${name}`) });
@@ -37,7 +37,7 @@ describe("the name in a path", () => {
       { ...runs, numRuns: 200 },
     ));
 
-  it("is never resolved for a write", () =>
+  it("the HTTP router rejects a write to a non-canonical path with 400 instead of redirecting", () =>
     fc.assert(
       fc.asyncProperty(oddName, fc.constantFrom("PUT", "POST", "DELETE"), async (name, method) => {
         for (const route of routes.filter((each) => isUncleanPath(each + name))) {
@@ -48,12 +48,12 @@ describe("the name in a path", () => {
       { numRuns: 40 },
     ));
 
-  it("keeps its escapes when a read is redirected", async () => {
+  it("the HTTP router preserves percent-encoding when it redirects a read", async () => {
     const response = await askDirectly(agent, { target: "//v1/kv/a%2F%2Fb/%2E%2E/\\" });
     assert.equal(headerOf(response, "location"), "/v1/kv/a%2F%2Fb/%2E%2E/%5C");
   });
 
-  it("is refused if it is not UTF-8, or if a page would get another", async () => {
+  it("the HTTP router rejects a path that is not UTF-8, and encoded traversal on a page route", async () => {
     for (const target of ["/v1/agent/service/deregister/%FF", "/v1/kv/%EF%BF%BD%FF", "/page/a%2F..%2Fb"])
       assert.equal((await askDirectly(agent, { method: "PUT", target })).status, 400, target);
   });

@@ -75,7 +75,7 @@ const configured: Readonly<Record<string, readonly [object, readonly Row[]]>> = 
     { allowed_hosts: ["*"], allowed_origins: ["*"] },
     [["any page", write, at("evil.test", { Origin: "null" }), "served"]],
   ],
-  "lists of names": [
+  "allowed_hosts and allowed_origins lists": [
     { allowed_hosts: ["Ops.test", "*.corp.test"], allowed_origins: ["https://app.test"] },
     [
       ...hosts("served", "ops.test:80", "a.b.corp.test"),
@@ -104,9 +104,9 @@ async function outcomeOf(url: string, line: string, headers: Row[2]): Promise<st
   return /^HTTP\/1.1 403.*http_config\.(\w+)/s.exec(answer)?.[1] ?? answer;
 }
 
-describe("an agent and foreign web pages", () => {
+describe("Host and Origin checks", () => {
   for (const [title, [http_config, rows]] of Object.entries(configured))
-    it(`with ${title}, each request has its outcome`, async () => {
+    it(`the HTTP API allows or rejects requests by Host and Origin with ${title}`, async () => {
       await using agent = await createAgent({ config: { node_name: "n1", http_config } });
       const stored = async () => (await agent.fetch("/v1/kv/a?raw")).text();
       for (const [name, line, headers, outcome] of rows) {
@@ -116,7 +116,7 @@ describe("an agent and foreign web pages", () => {
       }
     });
 
-  it("this runtime's fetch and agent.fetch may use any name", async () => {
+  it("the Host and Origin checks allow requests from the runtime's fetch and from agent.fetch", async () => {
     await using agent = await createAgent({ config: {} });
     const mirror = createServer(({ headers }, answer) => answer.end(JSON.stringify(headers)));
     await once(mirror.listen(0, "127.0.0.1"), "listening");
@@ -129,12 +129,12 @@ describe("an agent and foreign web pages", () => {
     assert.equal((await agent.fetch(inner)).status, 200);
   });
 
-  it("a private domain of the agent's own does not count, because any service can point a name there", async () => {
+  it("the Host check rejects a service name under alt_domain, even in a private top-level domain", async () => {
     await using agent = await createAgent({ config: { alt_domain: "consul.internal." } });
     assert.equal(await outcomeOf(agent.url!, read, at("evil.service.consul.internal")), "allowed_hosts");
   });
 
-  it("an entry that could never match prevents the start", async () => {
+  it("a malformed allowed_hosts or allowed_origins entry prevents the agent from starting", async () => {
     for (const http_config of [{ allowed_hosts: ["ops.test:8500"] }, { allowed_origins: ["https://app.test/"] }])
       await assert.rejects(createAgent({ config: { http_config } }), /must be "\*" or look like/);
   });

@@ -82,11 +82,13 @@ async function replay(name: string, way: Way, skip: (exchange: Exchange) => bool
   assert.equal(differences.join("\n"), "");
 }
 
-describe("the HTTP API answers as Consul 1.8.7 did", () => {
+describe("HTTP responses recorded from Consul 1.8.7", () => {
   for (const name of readdirSync(folder)
     .filter((file) => file.endsWith(".txt"))
     .sort()) {
-    it(`${name}, through fetch`, () => replay(name, throughFetch, isCleanedByUrl));
-    it(`${name}, from a socket`, () => replay(name, throughDirect, () => false));
+    it(`the HTTP API matches Consul 1.8.7's responses in ${name} through fetch`, () =>
+      replay(name, throughFetch, isCleanedByUrl));
+    it(`the HTTP API matches Consul 1.8.7's responses in ${name} through the socket handler`, () =>
+      replay(name, throughDirect, () => false));
   }
 });

@@ -26,7 +26,7 @@ async function createAgent(role: "server" | "client") {
   return { ask, written };
 }
 
-describe("a server that is no peer", () => {
+describe("removal of an unknown Raft peer", () => {
   const unknown = 'id "x" was not found in the Raft configuration';
   const passedOn = "rpc error making call: ";
   for (const [role, datacenter, told] of [
@@ -35,22 +35,22 @@ describe("a server that is no peer", () => {
     ["client", "dc1", passedOn + unknown],
     ["client", "dc2", passedOn + passedOn + unknown],
   ] as const)
-    it(`of ${datacenter} is refused by a ${role} of dc1 as by whoever passed it on`, async () => {
+    it(`removing an unknown Raft peer of ${datacenter} at a dc1 ${role} fails with one RPC error prefix per hop`, async () => {
       const { ask } = await createAgent(role);
       assert.equal(await ask("DELETE", `/v1/operator/raft/peer?id=x&dc=${datacenter}`), `500 ${told}`);
     });
 });
 
-describe("a coordinate that is none", () => {
+describe("an invalid network coordinate", () => {
   const none = '{"Node":"n","Coord":{"Vec":[1]}}';
 
-  it("is refused by a server at once", async () => {
+  it("PUT /v1/coordinate/update at a server rejects an incompatible coordinate without writing", async () => {
     const { ask, written } = await createAgent("server");
     assert.equal(await ask("PUT", "/v1/coordinate/update", none), "500 incompatible coordinate");
     assert.deepEqual(written, []);
   });
 
-  it("is for a server to refuse where a client or another datacenter's server is asked", async () => {
+  it("PUT /v1/coordinate/update forwards a coordinate unvalidated from a client or to another datacenter", async () => {
     for (const [role, path] of [
       ["client", "/v1/coordinate/update"],
       ["server", "/v1/coordinate/update?dc=dc2"],
@@ -67,7 +67,7 @@ describe("members of a segment", () => {
     ["server", "Network segments are not supported in this version of Consul"],
     ["client", 'segment "x" not found'],
   ] as const)
-    it(`are refused by a ${role}`, async () => {
+    it(`GET /v1/agent/members?segment returns Consul's error at a ${role}`, async () => {
       const { ask } = await createAgent(role);
       assert.equal(await ask("GET", "/v1/agent/members?segment=x"), `500 ${told}`);
     });

@@ -71,7 +71,7 @@ async function* once(content: Bytes): AsyncGenerator<Bytes> {
 }
 
 describe("GET /v1/snapshot", () => {
-  it("gives an archive with its type and index, that says what it holds", async () => {
+  it("GET /v1/snapshot returns a gzip archive whose headers and metadata have the current index", async () => {
     const agent = await createAgentUnderTest();
     await putKey(agent, "a", "1");
     const response = await ask(agent, { target });
@@ -89,7 +89,7 @@ describe("GET /v1/snapshot", () => {
     assert.deepEqual([meta.version, meta.term, meta.servers.length], [1, 2, 1]);
   });
 
-  it("reaches a socket as well, and holds what only the leader's consistency sees, unless stale", async () => {
+  it("GET /v1/snapshot works through the socket handler and returns 500 without a leader", async () => {
     const agent = await createAgentUnderTest();
     const direct = await askDirectly(agent, { target });
     assert.equal(headerOf(direct, "Content-Type"), "application/x-gzip");
@@ -99,16 +99,16 @@ describe("GET /v1/snapshot", () => {
     assert.equal((await ask(agent, { target: `${target}?dc=zz` })).status, 500);
   });
 
-  it("may be asked again and again: nothing of an earlier one is left", async () => {
+  it("GET /v1/snapshot succeeds 20 times in a row although no response body is read", async () => {
     const agent = await createAgentUnderTest();
     for (let at = 0; at < 20; at++) assert.equal((await ask(agent, { target })).status, 200);
   });
 });
 
-describe("the check of `snapshot save` and `snapshot inspect`", () => {
+describe("verifySnapshot", () => {
   const verify = (file: Bytes) => verifySnapshot({ crypto: createCrypto(), compression } as CliContext, file);
 
-  it("refuses what the restore refuses, and both name the row", async () => {
+  it("verifySnapshot and PUT /v1/snapshot both reject an invalid record and name it", async () => {
     const agent = await createAgentUnderTest();
     await verify(await save(agent));
     agent.apply({ kind: "kv", op: { op: "set", key: "mine", value: utf8("x"), flags: -1 }, now: 0 });
@@ -118,13 +118,13 @@ describe("the check of `snapshot save` and `snapshot inspect`", () => {
     assert.match(await (await ask(agent, { method: "PUT", target, body: archive })).text(), reason);
   });
 
-  it("accepts an archive of Consul with records that Proconsul does not keep", async () => {
+  it("verifySnapshot accepts a Consul archive with records that Proconsul does not support", async () => {
     assert.equal((await verify(consulsWithArea)).meta.version, 1);
   });
 });
 
 describe("PUT /v1/snapshot", () => {
-  it("brings the state back, answers nothing, and wakes who waits", async () => {
+  it("PUT /v1/snapshot restores the state, returns an empty body and unblocks blocking queries", async () => {
     const agent = await createAgentUnderTest();
     await putKey(agent, "a", "1");
     await putKey(agent, "b", "2");
@@ -146,7 +146,7 @@ describe("PUT /v1/snapshot", () => {
     assert.ok((agent.catalog.evaluate({ kind: "kvGet", key: "d" }).answer?.modifyIndex ?? 0) > index);
   });
 
-  it("brings a state of many chunks into another agent, whose indexes then are above all in it", async () => {
+  it("PUT /v1/snapshot restores a multi-chunk snapshot on another agent and raises its index to match", async () => {
     const first = await createAgentUnderTest();
     for (let at = 0; at < 8; at++) await putKey(first, `big/${at}`, String(at).repeat(300_000));
     let archive: Bytes | undefined;
@@ -168,37 +168,37 @@ describe("PUT /v1/snapshot", () => {
   });
 
   const broken: readonly (readonly [string, (archive: Bytes) => Bytes, RegExp])[] = [
-    ["nothing", () => utf8(""), /^failed to decompress snapshot: EOF$/],
+    ["an empty body", () => utf8(""), /^failed to decompress snapshot: EOF$/],
     ["two bytes", () => utf8("hi"), /^failed to decompress snapshot: unexpected EOF$/],
-    ["some text", () => utf8("this is not an archive"), /^failed to decompress snapshot: gzip: invalid header$/],
+    ["plain text", () => utf8("this is not an archive"), /^failed to decompress snapshot: gzip: invalid header$/],
     [
-      "an archive cut in the middle",
+      "a truncated archive",
       (archive) => archive.subarray(0, archive.length >> 1),
       /^failed to read snapshot file: .*unexpected EOF$/,
     ],
     [
-      "an archive with garbage inside",
+      "a corrupt archive",
       (archive) => archive.map((byte, at) => (at > 100 && at < 120 ? 0xff : byte)),
       /flate: corrupt|invalid checksum|unexpected EOF|invalid tar header|hash check failed/,
     ],
     [
-      "zeros",
+      "gzipped zeros",
       () => new Uint8Array(gzipSync(new Uint8Array(100))),
       /^failed to read snapshot file: failed reading snapshot: unexpected EOF$/,
     ],
     [
-      "noise",
+      "gzipped data that is not tar",
       () => new Uint8Array(gzipSync(new Uint8Array(2000).fill(7))),
       /^failed to read snapshot file: failed reading snapshot: archive\/tar: invalid tar header$/,
     ],
     [
-      "an archive of the original Consul with something that is not kept here",
+      "a Consul archive with unsupported records",
       () => consulsWithArea,
-      /^Cannot restore the snapshot: it holds what Proconsul does not keep: network areas \(1\)\. Remove them .* -partial/,
+      /^Cannot restore the snapshot: it contains records that Proconsul does not support: network areas \(1\)\. Remove them .* -partial/,
     ],
   ];
   for (const [what, make, message] of broken) {
-    it(`${what} changes nothing and is told why`, async () => {
+    it(`PUT /v1/snapshot rejects ${what} and changes nothing`, async () => {
       const agent = await createAgentUnderTest();
       await putKey(agent, "a", "1");
       const archive = await save(agent);
@@ -213,7 +213,7 @@ describe("PUT /v1/snapshot", () => {
     });
   }
 
-  it("an archive of the original Consul takes the place of what was there", async () => {
+  it("PUT /v1/snapshot replaces the state with that of a Consul 1.8.7 archive", async () => {
     const agent = await createAgentUnderTest();
     await putKey(agent, "gone", "1");
     assert.equal((await ask(agent, { method: "PUT", target, body: consuls() })).status, 200);
@@ -221,7 +221,7 @@ describe("PUT /v1/snapshot", () => {
     assert.notEqual(await (await ask(agent, { target: "/v1/kv/?keys" })).text(), "");
   });
 
-  it("in part, an archive of the original Consul brings nodes, services, checks, sessions, locks, keys and their indexes", async () => {
+  it("PUT /v1/snapshot?partial restores a Consul archive's catalog, sessions, keys, queries and indexes", async () => {
     const agent = await createAgentUnderTest();
     assert.equal((await ask(agent, { method: "PUT", target: `${target}?partial`, body: consulsWithArea })).status, 200);
     assert.match(await (await ask(agent, { target: "/v1/query" })).text(), /"Service": ?"web"/);
@@ -256,7 +256,7 @@ describe("PUT /v1/snapshot", () => {
     assert.ok((later?.["ModifyIndex"] ?? 0) > 19);
   });
 
-  it("any byte changed changes nothing, or was one that means nothing", async () => {
+  it("PUT /v1/snapshot rejects a flipped bit unless the archive still decompresses to the same bytes", async () => {
     const agent = await createAgentUnderTest();
     await putKey(agent, "a", "1");
     const archive = await save(agent);
@@ -276,7 +276,7 @@ describe("PUT /v1/snapshot", () => {
     }
   });
 
-  it("a bomb is refused as soon as it claims more than can be", async () => {
+  it("PUT /v1/snapshot rejects an archive whose tar header declares more than 4 GiB", async () => {
     const agent = await createAgentUnderTest();
     const header = new Uint8Array(gunzipSync(await save(agent))).slice(0, 1536);
     // Changes the size of state.bin, and the checksum of its header with it.
@@ -289,7 +289,7 @@ describe("PUT /v1/snapshot", () => {
     assert.match(await response.text(), /8589934591 bytes exceed the limit of 4294967296$/);
   });
 
-  it("one at a time", async () => {
+  it("PUT /v1/snapshot returns 429 while another restore is running", async () => {
     const agent = await createAgentUnderTest();
     const archive = await save(agent);
     const [first, second] = await Promise.all([
@@ -300,7 +300,7 @@ describe("PUT /v1/snapshot", () => {
     assert.equal((await ask(agent, { method: "PUT", target, body: archive })).status, 200);
   });
 
-  it("another datacenter is refused, and so is another method", async () => {
+  it("/v1/snapshot rejects an unknown datacenter, DELETE and an empty PUT body", async () => {
     const agent = await createAgentUnderTest();
     const refused = await ask(agent, { method: "PUT", target: `${target}?dc=zz`, body: await save(agent) });
     assert.deepEqual([refused.status, await refused.text()], [500, "No path to datacenter"]);

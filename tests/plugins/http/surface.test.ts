@@ -11,8 +11,8 @@ import { ask, askDirectly, headerOf } from "./support.ts";
 
 const put = (target: string, body: string | Uint8Array = "x") => ({ method: "PUT", target, body });
 
-describe("bodies", () => {
-  it("a value of exactly the limit is stored, one byte more is refused with both numbers", async () => {
+describe("request body limits", () => {
+  it("PUT /v1/kv accepts a value of exactly kv_max_value_size and returns 413 for one byte more", async () => {
     const agent = await createAgentUnderTest();
     assert.equal((await ask(agent, put("/v1/kv/big", new Uint8Array(524_288)))).status, 200);
     const refused = await ask(agent, put("/v1/kv/big", new Uint8Array(524_289)));
@@ -24,7 +24,7 @@ describe("bodies", () => {
     assert.equal((await askDirectly(agent, put("/v1/kv/big", new Uint8Array(524_289)))).status, 413);
   });
 
-  it("a body without a length is read no further than the limit", async () => {
+  it("PUT /v1/kv stops reading a body without Content-Length at the size limit", async () => {
     const agent = await createAgentUnderTest();
     let pulled = 0;
     const endless = new ReadableStream<Uint8Array>({
@@ -39,7 +39,7 @@ describe("bodies", () => {
     assert.ok(pulled < 20, `pulled ${pulled} times`);
   });
 
-  it("a transaction of 129 operations is refused, and so is a body beyond the limit", async () => {
+  it("PUT /v1/txn returns 413 for 129 operations or a body above txn_max_req_len", async () => {
     const agent = await createAgentUnderTest();
     const many = JSON.stringify(Array.from({ length: 129 }, () => ({ KV: { Verb: "get", Key: "a" } })));
     const refused = await ask(agent, put("/v1/txn", many));
@@ -50,15 +50,15 @@ describe("bodies", () => {
     assert.match(await large.text(), /#txn_max_req_len\.$/);
   });
 
-  it("JSON nested beyond any use is refused, not followed", async () => {
+  it("PUT /v1/catalog/register returns 400 for deeply nested JSON", async () => {
     const agent = await createAgentUnderTest();
     const deep = await ask(agent, put("/v1/catalog/register", "[".repeat(200_000)));
     assert.equal(deep.status, 400);
   });
 });
 
-describe("who may do what", () => {
-  it("a blocked prefix answers 403 and its neighbours do not", async () => {
+describe("http_config", () => {
+  it("http_config.block_endpoints returns 403 only for paths under a blocked prefix", async () => {
     const agent = await createAgentUnderTest('http_config { block_endpoints = ["/v1/kv/secret"] }');
     const blocked = await ask(agent, { target: "/v1/kv/secret/a" });
     assert.equal(blocked.status, 403);
@@ -67,7 +67,7 @@ describe("who may do what", () => {
     assert.equal((await askDirectly(agent, put("/v1/kv/secret/a"))).status, 403);
   });
 
-  it("writes come from the allowed networks only, reads from anywhere", async () => {
+  it("http_config.allow_write_http_from restricts writes to the listed networks, but not reads", async () => {
     const agent = await createAgentUnderTest('http_config { allow_write_http_from = ["10.0.0.0/8", "::1/128"] }');
     const write = (from: string) => ask(agent, { ...put("/v1/kv/a"), from });
     assert.equal((await write("10.1.2.3")).status, 200);
@@ -81,7 +81,7 @@ describe("who may do what", () => {
     assert.equal((await askDirectly(agent, { ...put("/v1/kv/a"), from: "11.1.2.3" })).status, 403);
   });
 
-  it("configured headers go with every answer of either path", async () => {
+  it("http_config.response_headers are added to both successful and error responses", async () => {
     const agent = await createAgentUnderTest('http_config { response_headers { "X-Own" = "yes" } }');
     for (const target of ["/v1/kv/none", "/v1/status/leader", "/v1/acl/list"]) {
       assert.equal((await ask(agent, { target })).headers.get("x-own"), "yes");
@@ -92,7 +92,7 @@ describe("who may do what", () => {
 });
 
 describe("compression", () => {
-  it("gzip is used when it is accepted, and a socket gets the same bytes", async () => {
+  it("the HTTP API honours Accept-Encoding: gzip, with the same bytes through fetch and a socket", async () => {
     const agent = await createAgentUnderTest();
     const headers = { "Accept-Encoding": "deflate, gzip;q=0.5" };
     const plain = await (await ask(agent, { target: "/v1/catalog/nodes" })).text();
@@ -105,7 +105,7 @@ describe("compression", () => {
     assert.deepEqual(direct!.body, bytes);
   });
 
-  it("a long body is compressed once for all who ask at the same time", async () => {
+  it("the HTTP API compresses a large response once for concurrent identical requests", async () => {
     const agent = await createAgentUnderTest();
     const value = "long ".repeat(20_000);
     await ask(agent, put("/v1/kv/long", value));
@@ -115,7 +115,7 @@ describe("compression", () => {
     assert.ok(first!.body === second!.body);
   });
 
-  it("a weight of zero refuses it, and an empty body is never compressed", async () => {
+  it("the HTTP API does not compress for gzip;q=0 or an empty body", async () => {
     const agent = await createAgentUnderTest();
     const refused = await ask(agent, { target: "/v1/status/leader", headers: { "Accept-Encoding": "gzip;q=0" } });
     assert.equal(refused.headers.get("content-encoding"), null);
@@ -125,8 +125,8 @@ describe("compression", () => {
   });
 });
 
-describe("shared reads", () => {
-  it("equal requests get the very same bytes until something changes", async () => {
+describe("cached reads", () => {
+  it("identical HTTP reads share one cached response until the data changes", async () => {
     const agent = await createAgentUnderTest();
     await ask(agent, put("/v1/kv/a", "1"));
     await ask(agent, { target: "/v1/kv/a" });
@@ -139,7 +139,7 @@ describe("shared reads", () => {
     assert.match(text(third!.body), /"Value":"Mg=="/);
   });
 
-  it("a target is remembered once it was answered, and all are forgotten on a reload", async () => {
+  it("the HTTP request target cache is filled by a read and cleared by a reload", async () => {
     const agent = await createAgentUnderTest();
     assert.equal(agent.app.hot.get("/v1/catalog/services"), undefined);
     const first = await askDirectly(agent, { target: "/v1/catalog/services" });
@@ -150,7 +150,7 @@ describe("shared reads", () => {
     assert.equal(agent.app.hot.get("/v1/catalog/services"), undefined);
   });
 
-  it("a namespace is refused also for a target that is remembered without one", async () => {
+  it("the HTTP API rejects X-Consul-Namespace even for a cached request target", async () => {
     const agent = await createAgentUnderTest();
     await ask(agent, { target: "/v1/catalog/services" });
     assert.equal(
@@ -159,14 +159,14 @@ describe("shared reads", () => {
     );
   });
 
-  it("as many targets as anybody invents are remembered only up to the bound", async () => {
+  it("the HTTP request target cache holds at most 8,192 entries", async () => {
     const agent = await createAgentUnderTest();
     for (let key = 0; key < 9000; key++) await ask(agent, { target: `/v1/kv/k${key}` });
     assert.equal(agent.app.hot.get(`/v1/kv/k${9000 - 8192 - 1}`), undefined);
     assert.ok(agent.app.hot.get(`/v1/kv/k${9000 - 8192}`));
   });
 
-  it("?cached says whether the answer was kept", async () => {
+  it("GET /v1/health/service?cached reports X-Cache MISS, then HIT with an Age", async () => {
     const agent = await createAgentUnderTest();
     const first = await ask(agent, { target: "/v1/health/service/consul?cached" });
     assert.deepEqual([first.headers.get("x-cache"), first.headers.get("age")], ["MISS", null]);
@@ -194,7 +194,7 @@ for (const way of ["fetch", "handle"] as const) {
       return { agent, index, wait };
     };
 
-    it("return when the key changes", async () => {
+    it(`a blocking KV read through app.${way} returns when the key changes`, async () => {
       const { agent, index, wait } = await prepare();
       const waiting = wait(`/v1/kv/a?index=${index}&wait=10s`);
       await settle();
@@ -204,7 +204,7 @@ for (const way of ["fetch", "handle"] as const) {
       assert.equal(agent.shared.counts.waiters, 0);
     });
 
-    it("return what there is when the time is over", async () => {
+    it(`a blocking KV read through app.${way} returns the current value when ?wait expires`, async () => {
       const { agent, index, wait } = await prepare();
       const waiting = wait(`/v1/kv/a?wait=10s&index=${index}`);
       await settle();
@@ -212,7 +212,7 @@ for (const way of ["fetch", "handle"] as const) {
       assert.match((await waiting).body, /"Value":"MQ=="/);
     });
 
-    it("are freed when the client goes away", async () => {
+    it(`a blocking KV read through app.${way} is released when the client disconnects`, async () => {
       const { agent, index, wait } = await prepare();
       const client = new AbortController();
       const waiting = wait(`/v1/kv/a?index=${index}`, client.signal);
@@ -223,15 +223,15 @@ for (const way of ["fetch", "handle"] as const) {
       assert.deepEqual(agent.errors, []);
     });
 
-    it("do not block for an index that is passed already", async () => {
+    it(`a blocking KV read through app.${way} returns at once for an older index`, async () => {
       const { index, wait } = await prepare();
       assert.equal((await wait(`/v1/kv/a?index=${index - 1}`)).status, 200);
     });
   });
 }
 
-describe("the pages of the UI", () => {
-  it("wait for a change of any node, service or check, and leave nobody waiting", async () => {
+describe("/v1/internal/ui/services", () => {
+  it("a blocking GET /v1/internal/ui/services returns when a node check changes and leaves no waiter", async () => {
     const agent = await createAgentUnderTest();
     const index = Number((await ask(agent, { target: "/v1/internal/ui/services" })).headers.get("x-consul-index"));
     const waiting = ask(agent, { target: `/v1/internal/ui/services?index=${index}` });
@@ -246,7 +246,7 @@ describe("the pages of the UI", () => {
 });
 
 describe("the agent's own services", () => {
-  it("a read with the current hash waits for the service to change", async () => {
+  it("GET /v1/agent/service/:id?hash blocks until the service changes", async () => {
     const agent = await createAgentUnderTest();
     const register = (port: number) => ask(agent, put("/v1/agent/service/register", JSON.stringify({ Name: "web", Port: port })));
     await register(1);
@@ -261,7 +261,7 @@ describe("the agent's own services", () => {
     assert.equal(agent.clock.pending, 0);
   });
 
-  it("and returns the same after the wait", async () => {
+  it("GET /v1/agent/service/:id?hash returns the same hash when ?wait expires", async () => {
     const agent = await createAgentUnderTest();
     await ask(agent, put("/v1/agent/service/register", '{"Name":"web"}'));
     const hash = (await ask(agent, { target: "/v1/agent/service/web" })).headers.get("x-consul-contenthash");
@@ -274,7 +274,7 @@ describe("the agent's own services", () => {
 });
 
 describe("dev mode", () => {
-  it("indents every answer, by either way, and keeps apart what was rendered compact", async () => {
+  it("dev mode pretty-prints JSON responses and does not reuse cached compact ones", async () => {
     const agent = await createAgentUnderTest();
     await ask(agent, { target: "/v1/catalog/services" });
     agent.agent.config = { ...agent.agent.config, devMode: true };
@@ -287,7 +287,7 @@ describe("dev mode", () => {
 });
 
 describe("/v1/agent/self", () => {
-  it("shows the configuration under Consul's keys", async () => {
+  it("GET /v1/agent/self returns the configuration under Consul's keys", async () => {
     const agent = await createAgentUnderTest();
     const self = (await (await ask(agent, { target: "/v1/agent/self" })).json()) as Record<string, Record<string, unknown>>;
     assert.deepEqual(Object.keys(self), ["Config", "DebugConfig", "Coord", "Member", "Stats", "Meta"]);
@@ -298,7 +298,7 @@ describe("/v1/agent/self", () => {
 });
 
 describe("failures", () => {
-  it("without a leader every read and write says so with 500", async () => {
+  it('HTTP reads and writes return 500 "No cluster leader" without a leader', async () => {
     const agent = await createAgentUnderTest();
     await ask(agent, { target: "/v1/kv/a" });
     agent.setLeader(false);
@@ -312,19 +312,19 @@ describe("failures", () => {
     assert.equal(text(direct!.body), "No cluster leader");
   });
 
-  it("ACLs answer as in a Consul that has them switched off", async () => {
+  it('GET /v1/acl/tokens returns 401 "ACL support disabled" when ACLs are off', async () => {
     const response = await ask(await createAgentUnderTest(), { target: "/v1/acl/tokens" });
     assert.deepEqual([response.status, await response.text()], [401, "ACL support disabled"]);
   });
 
-  it("a key that is not UTF-8 is refused instead of becoming another key", async () => {
+  it("PUT /v1/kv rejects a key that is not valid UTF-8", async () => {
     const agent = await createAgentUnderTest();
     assert.equal((await ask(agent, put("/v1/kv/%ff"))).status, 400);
     assert.equal((await askDirectly(agent, put("/v1/kv/%ff"))).status, 400);
     assert.equal((await ask(agent, put("/v1/kv/%EF%BF%BD"))).status, 200);
   });
 
-  it("a failing route of another plugin is an error reply and a line in the log", async () => {
+  it("an error in a plugin's HTTP route is returned as a 500 and logged", async () => {
     const agent = await createAgentUnderTest("", [
       {
         path: "/v1/own/",
@@ -338,7 +338,7 @@ describe("failures", () => {
     assert.equal(agent.errors.length, 1);
   });
 
-  it("the root tells what this is, or sends people to the UI", async () => {
+  it('GET / returns "Consul Agent" when the web UI is off', async () => {
     const plain = await createAgentUnderTest();
     assert.equal(await (await ask(plain, { target: "/" })).text(), "Consul Agent");
   });

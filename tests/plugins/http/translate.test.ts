@@ -26,7 +26,7 @@ function seen(instance: ServiceInstance, translate: boolean, datacenter?: string
 
 const at = (Address: string, Port: number) => ({ address: Address, port: Port });
 
-describe("what is read from another datacenter with translate_wan_addrs", () => {
+describe("translate_wan_addrs", () => {
   const cases: readonly (readonly [string, ServiceInstance, string, string])[] = [
     [
       "the WAN address and port",
@@ -40,7 +40,7 @@ describe("what is read from another datacenter with translate_wan_addrs", () => 
       "10.0.0.1 10.9.9.9:80",
     ],
     [
-      "of several the IPv6 one; the port goes with `wan` alone",
+      "wan_ipv6 first, with the port of `wan`,",
       record({
         node: "10.0.0.2",
         tagged: { wan: "192.0.2.2", wan_ipv4: "192.0.2.42", wan_ipv6: "2001:db8::2", lan_ipv4: "10.0.0.42" },
@@ -49,9 +49,9 @@ describe("what is read from another datacenter with translate_wan_addrs", () => 
       "2001:db8::2 2001:db8::84:8082",
       "10.0.0.2 :80",
     ],
-    ["the IPv4 one", record({ node: "10.0.0.3", tagged: { wan_ipv4: "192.0.2.3" } }), "192.0.2.3 :80", "10.0.0.3 :80"],
+    ["wan_ipv4 as a fallback", record({ node: "10.0.0.3", tagged: { wan_ipv4: "192.0.2.3" } }), "192.0.2.3 :80", "10.0.0.3 :80"],
     [
-      "those of the LAN where there are none of the WAN",
+      "tagged LAN addresses as a fallback",
       record({
         node: "10.0.0.4",
         tagged: { lan_ipv6: "2001:db8::4", lan_ipv4: "10.0.0.44" },
@@ -61,10 +61,15 @@ describe("what is read from another datacenter with translate_wan_addrs", () => 
       "2001:db8::4 10.9.9.44:80",
       "10.0.0.4 10.9.9.4:80",
     ],
-    ["its only address", record({ node: "10.0.0.5", service: "10.9.9.5" }), "10.0.0.5 10.9.9.5:80", "10.0.0.5 10.9.9.5:80"],
+    [
+      "the registered address if none is tagged",
+      record({ node: "10.0.0.5", service: "10.9.9.5" }),
+      "10.0.0.5 10.9.9.5:80",
+      "10.0.0.5 10.9.9.5:80",
+    ],
   ];
   for (const [what, instance, translated, plain] of cases)
-    it(`shows ${what}; what is read here, or without it, shows what was registered`, () => {
+    it(`translate_wan_addrs returns ${what} in a cross-datacenter read`, () => {
       assert.equal(seen(instance, true, "dc2"), translated);
       assert.equal(seen(instance, true), plain);
       assert.equal(seen(instance, false, "dc2"), plain);

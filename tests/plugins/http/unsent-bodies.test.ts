@@ -4,8 +4,8 @@ import { assert, describe, it } from "../../support/harness.ts";
 const large = () => new Uint8Array(32 * 1024 * 1024);
 const goesOn = (body: UnsentBody) => body.next() instanceof Uint8Array;
 
-describe("the unsent bodies of streams", () => {
-  it("count once however many read them, until the last reader has left", () => {
+describe("UnsentBodies", () => {
+  it("UnsentBodies counts a shared response body once against its limit until all readers release it", () => {
     const bodies = new UnsentBodies({ monotonic: () => 0 });
     const shared = large();
     const readers = [shared, shared, large(), large(), new Uint8Array(9)].map((body) => bodies.add(body));
@@ -17,7 +17,7 @@ describe("the unsent bodies of streams", () => {
     assert.ok(goesOn(bodies.add(large())));
   });
 
-  it("are taken from a stalled reader when another needs the room", () => {
+  it("UnsentBodies drops a stalled reader's response body when another needs the memory", () => {
     let now = 0;
     const bodies = new UnsentBodies({ monotonic: () => now });
     const [reading, stalled] = [bodies.add(large()), bodies.add(large())];

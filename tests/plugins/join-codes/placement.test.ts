@@ -20,13 +20,13 @@ const server: Issuer = { kind: "server", address: { host: "10.0.0.1", port: 8300
 const rendezvous: Issuer = { kind: "rendezvous", url: "https://meet.example.com" };
 
 describe("a joining agent", () => {
-  it("binds to its way to the issuer, unless that leads to a rendezvous server through the internet", async () => {
+  it("an agent with a join code binds to its source address, unless public and toward a rendezvous server", async () => {
     assert.deepEqual(await placement(server, new Map(), machine("8.8.4.4")), { bind_addr: "8.8.4.4" });
     assert.deepEqual(await placement(rendezvous, new Map(), machine("10.0.0.2")), { bind_addr: "10.0.0.2" });
     assert.deepEqual(await placement(rendezvous, new Map(), machine("8.8.4.4")), {});
   });
 
-  it("takes the next free ports and another name on the server's own machine", async () => {
+  it("an agent with a join code picks free ports and a unique node name on the server's own host", async () => {
     assert.deepEqual(
       await placement(
         server,

@@ -16,7 +16,7 @@ describe("the text of a join code", () => {
   const secret = Uint8Array.from({ length: 16 }, (_, at) => at * 17);
   const code = formatCode({ issuer: server, secret });
 
-  it("keeps every kind of address, however it is spelled", () => {
+  it("parseCode reads a join code of any issuer despite letter case, dashes and look-alike characters", () => {
     assert.equal(code.length, 44);
     for (const issuer of [server, rendezvous, { ...server, address: { host: "fd00::1", port: 65535 } }]) {
       const spelled = formatCode({ issuer, secret }).toUpperCase().replace(/0/g, "O").replace(/1/g, "l").replace(/..../g, "$&-");
@@ -24,7 +24,7 @@ describe("the text of a join code", () => {
     }
   });
 
-  it("is refused with any one character wrong, missing, duplicated or swapped, and when it is cut", () => {
+  it("parseCode rejects a join code that is truncated or has a wrong, missing, extra or swapped character", () => {
     for (let at = 0; at < code.length; at++) {
       const [head, own, tail] = [code.slice(0, at), code.charAt(at), code.slice(at + 1)];
       const wrong = [..."0123456789abcdefghjkmnpqrstuvwxyz!", "", own + own].map((other) => head + other + tail);
@@ -34,7 +34,7 @@ describe("the text of a join code", () => {
   });
 });
 
-describe("the exchange", () => {
+describe("the join code exchange", () => {
   const grant = { datacenter: "east", gossipKey: "key", servers: ["10.0.0.1:8301"], infrastructure: "", token: "" };
   async function begin(issuer: Issuer) {
     const { secret, keys } = await createCode(web, issuer);
@@ -44,7 +44,7 @@ describe("the exchange", () => {
     return { keys, enrollment, request };
   }
 
-  it("keeps the grant from an eavesdropper who also has the code", async () => {
+  it("the join code exchange hides the grant from an eavesdropper who also has the code", async () => {
     const { enrollment, request } = await begin(server);
     const answer = await request.answer(grant);
     assert.equal(request.use.node, "new?");
@@ -53,7 +53,7 @@ describe("the exchange", () => {
     assert.equal(await openAnswer(web, { ...enrollment, pair }, answer), undefined);
   });
 
-  it("refuses a request made from the issuer's records, or from another secret", async () => {
+  it("the join code exchange rejects a request forged from the issuer's records or another secret", async () => {
     const { keys, enrollment } = await begin(server);
     const forged = ["", ...Object.values(keys)].map((proof) =>
       seal(web, keys.requestKey, { proof, ...enrollment.pair, node: "" }),
@@ -64,7 +64,7 @@ describe("the exchange", () => {
       assert.equal(await openRequest(web, keys, sealed), undefined);
   });
 
-  it("lets no issuer write to the joining agent's terminal", async () => {
+  it("the join code exchange keeps an issuer's control characters out of the joining agent's terminal", async () => {
     const { enrollment, request } = await begin(server);
     const evil = "a\n\x1b[2J".repeat(200);
     assert.equal(await openAnswer(web, enrollment, await request.answer({ ...grant, datacenter: evil.slice(0, 6) })), undefined);
@@ -77,7 +77,7 @@ describe("the exchange", () => {
     await assert.rejects(redeem({ ...enrollment, issuer: rendezvous }, runtime as never, print), { code: "config-invalid" });
   });
 
-  it("lets no server name a provider, and no rendezvous server choose the gossip key", async () => {
+  it("the join code exchange rejects a provider from a server and a gossip key from a rendezvous server", async () => {
     for (const [issuer, servers] of [
       [server, ["provider=exec command=evil"]],
       [rendezvous, []],
@@ -104,7 +104,7 @@ describe("the catalog's join codes", () => {
     return copy;
   }
 
-  it("count each claim once until they expire, across a snapshot, and stay out of archives", () => {
+  it("join codes count each use once, expire, survive Raft snapshots and stay out of snapshot archives", () => {
     const catalog = new Catalog();
     create(catalog, "a");
     assert.deepEqual([use(catalog, "x"), use(catalog, "x")], [true, true]);
@@ -113,7 +113,7 @@ describe("the catalog's join codes", () => {
     assert.deepEqual(copyOf(catalog, "operator").joinCodes, []);
   });
 
-  it("are limited in number, and expired ones make room", () => {
+  it("the catalog limits the number of join codes and prunes expired ones", () => {
     const catalog = new Catalog();
     for (let at = 0; at < joinCodesMax; at++) create(catalog, String(at));
     assert.equal(create(catalog, "more", 99).kind, "rejected");

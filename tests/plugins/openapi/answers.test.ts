@@ -36,7 +36,7 @@ function recordedAnswer(expected: string): Answer {
 
 describe("the OpenAPI document", () => {
   for (const name of readdirSync(folder).sort())
-    it(`describes the recorded answers in ${name}`, () => {
+    it(`the OpenAPI document matches the recorded responses in ${name}`, () => {
       const exchanges = readExchanges(readFileSync(join(folder, name), "utf8"));
       const flaws = exchanges.flatMap(({ line, method, target, expected }) => {
         const [key, answer] = [contract.find(method, target), recordedAnswer(expected)];
@@ -49,7 +49,7 @@ describe("the OpenAPI document", () => {
       assert.deepEqual(flaws, []);
     });
 
-  it("describes the requests and answers of a tour through all operations", async (test) => {
+  it("the OpenAPI document matches a live agent's requests and responses for every operation", async (test) => {
     const agent = await createAgent({ config: { ...tourConfig, node_name: "n1", performance: { leave_drain_time: "1ms" } } });
     test.after(() => agent.stop());
     const steps = readTour();
@@ -61,7 +61,7 @@ describe("the OpenAPI document", () => {
     assert.deepEqual(await tourFlaws(contract, agent.fetch, steps, "n1"), []);
   });
 
-  it("does not fit an answer with a wrong type, field, status or header", () => {
+  it("the OpenAPI response validator rejects a wrong type, field, status or header", () => {
     const good = { Key: "a", Value: null, Flags: 0, LockIndex: 0, CreateIndex: 1, ModifyIndex: 1 };
     const fits = (item: object, status = 200, header = "x-consul-index"): boolean => {
       const headers = new Map([

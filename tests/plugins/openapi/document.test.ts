@@ -30,13 +30,13 @@ async function assertValid(checked: Document): Promise<void> {
 }
 
 describe("the document of an agent with all built-in plugins", () => {
-  it("is valid OpenAPI 3.1, and all its references resolve", () => assertValid(document));
+  it("the OpenAPI document is valid OpenAPI 3.1 and all its references resolve", () => assertValid(document));
 
-  it("has a description for each method of each route, and a route for each description", () => {
+  it("the OpenAPI document describes every method of every route, and nothing else", () => {
     assert.deepEqual([...contract.operations.keys()].sort(), described.map(([request]) => request).sort());
   });
 
-  it("gives each operation its own ID and summary", () => {
+  it("every OpenAPI operation has a unique operationId and summary", () => {
     for (const field of ["operationId", "summary"] as const) {
       const values = [...contract.operations.values()].map((operation) => operation[field]);
       assert.deepEqual(
@@ -46,7 +46,7 @@ describe("the document of an agent with all built-in plugins", () => {
     }
   });
 
-  it("takes each decoded body from its route, and has notes only on fields that exist", () => {
+  it("every OpenAPI JSON request body has a schema, and notes only on fields that exist", () => {
     const flaws = described.flatMap(([request, { body }]) => {
       if (body === undefined || "content" in body) return [];
       const schema = contract.operations.get(request)?.requestBody?.content["application/json"]?.schema;
@@ -56,7 +56,7 @@ describe("the document of an agent with all built-in plugins", () => {
     assert.deepEqual(flaws, []);
   });
 
-  it("names the permission that the route table demands, and none for an open route", () => {
+  it("x-acl in the OpenAPI document matches the permission in the route table", () => {
     const flaws = [...contract.operations].filter(([request, operation]) => {
       const { needs } = routes.find(({ path }) => path === request.split(/[ {]/)[1]) as Route;
       const stated = permissionsIn(operation["x-acl"]);
@@ -69,7 +69,7 @@ describe("the document of an agent with all built-in plugins", () => {
     );
   });
 
-  it("names the permissions that make a difference in the table of permissions, and no others", () => {
+  it("x-acl in the OpenAPI document lists exactly the permissions that matter in the ACL test table", () => {
     const observed = new Map<string, Set<string>>();
     for (const { request, expected } of readRows()) {
       const key = contract.find(...(request.split(" ") as [string, string])) ?? assert.fail(`${request} is not described`);
@@ -113,8 +113,8 @@ function decisive(lines: readonly string[]): readonly string[] {
     .flatMap((token) => token.split("+"));
 }
 
-describe("the document of another agent", () => {
-  it("lacks the routes and schemas of the plugins that are left out", async () => {
+describe("the document of an agent with other plugins", () => {
+  it("the OpenAPI document omits the routes and schemas of removed plugins", async () => {
     const overrides = ["prepared-queries", "repair"].map((name) => override(tokens.plugin(name), () => undefined));
     const smaller = await servedDocument({ overrides });
     await assertValid(smaller);
@@ -126,7 +126,7 @@ describe("the document of another agent", () => {
     );
   });
 
-  it("has the path, methods and needs of the routes that a plugin adds or replaces", async () => {
+  it("the OpenAPI document lists the routes that a plugin adds or replaces, with their ACL requirements", async () => {
     const handle = () => new Response();
     const added: readonly Route[] = [
       { path: "/v1/racks", methods: ["GET", "PUT"], handle },

@@ -31,8 +31,8 @@ async function failOver(Failover: object, { captured = "", token = "" } = {}) {
   return `${calls.join(", ")} => ${answer.datacenter}`;
 }
 
-describe("a failover", () => {
-  it("asks the nearest and then the listed datacenters, each once, until one has instances", async () => {
+describe("prepared query failover", () => {
+  it("prepared query failover tries the nearest, then the listed datacenters until one has instances", async () => {
     assert.equal(await failOver({ NearestN: 9 }), "near, down, full => full");
     assert.equal(
       await failOver({ NearestN: 1, Datacenters: ["unknown", "far", "near", "own", "down"] }),
@@ -41,7 +41,7 @@ describe("a failover", () => {
     assert.equal(await failOver({ Targets: [{ Datacenter: "far" }, { Datacenter: "near" }] }), "far, near => near");
   });
 
-  it("takes a global token along, and leaves a local one at home", async () => {
+  it("prepared query failover forwards a global token but not a local one", async () => {
     const rows = [
       [{ token: "secret" }, "near secret"],
       [{ token: "other", captured: "secret" }, "near secret"],

@@ -11,12 +11,12 @@ const proofs = new Proofs({ nodeId: "server", crypto, acl: withoutAcls });
 const redeem = (proof: Proof, change: Partial<Repair> = {}) =>
   proofs.redeem({ proof, repair: { ...repair, ...change }, service: "web" });
 
-describe("a proof", () => {
-  it("can be redeemed once", async () => {
+describe("authorization proofs for remote repairs", () => {
+  it("a remote repair's authorization proof can be redeemed only once", async () => {
     assert.deepEqual(await proofs.authorize(repair, "token", async (proof) => [redeem(proof), redeem(proof)]), [true, false]);
   });
 
-  it("holds for no other request", async () => {
+  it("a remote repair's authorization proof is invalid for another request or with a wrong secret", async () => {
     const changes = [
       { kind: "service/deregister" },
       { node: "bank-1" },
@@ -31,7 +31,7 @@ describe("a proof", () => {
     });
   });
 
-  it("ends with its request", async () => {
+  it("a remote repair's authorization proof expires when its request ends", async () => {
     assert.equal(redeem(await proofs.authorize(repair, "token", async (proof) => proof)), false);
   });
 });

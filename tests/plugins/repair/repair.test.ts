@@ -28,7 +28,7 @@ async function ask(method: string, path: string, at = server): Promise<string> {
   return `${answer.status} ${await answer.text()}`;
 }
 
-describe("a repair", () => {
+describe("remote repairs", () => {
   before(async () => {
     server = await createAgent({ config: { node_name: "server", encrypt } });
     agents.push(server);
@@ -38,7 +38,7 @@ describe("a repair", () => {
     for (const agent of agents) await agent.stop();
   });
 
-  it("begins and ends maintenance at the owner, with a reason of many datagrams", async () => {
+  it("agent.on(node).setMaintenance sets maintenance on another agent, even with a long reason", async () => {
     const reason = "磁盘 ".repeat(1000);
     await server.on("owner").setMaintenance(true, { serviceId: "web", reason });
     assert.equal(owner.api.local.checks.get("_service_maintenance:web")?.check.notes, reason);
@@ -47,7 +47,7 @@ describe("a repair", () => {
     await assert.rejects(server.on("Owner").setMaintenance(true, { reason: reason.repeat(10) }), { code: "too-large" });
   });
 
-  it("runs a check, and shows no secret of its definition", async () => {
+  it("agent.on(node).runCheck runs a check on another agent and redacts the secrets in its definition", async () => {
     const target = `${server.url}/v1/kv/missing`;
     const http = `${target.replace("//", "//me:secret@")}?key=a@secret`;
     await owner.local.registerCheck({ name: "a/b", http, interval: 1e10, header: { Key: ["secret"] }, body: "secret" });
@@ -61,20 +61,20 @@ describe("a repair", () => {
     }
   });
 
-  it("returns from the run of a check when the catalog has its new status", async () => {
+  it("local.runCheck returns only after the catalog has the check's new status", async () => {
     await owner.local.registerCheck({ name: "leader", http: `${server.url}/v1/status/leader`, interval: 1e10 });
     await owner.api.local.runCheck("leader");
     const { answer } = await server.api.store.read({ kind: "nodeChecks", node: "Owner" }, { consistency: "stale" });
     assert.equal(answer.find(({ checkId }) => checkId === "leader")?.status, "passing");
   });
 
-  it("hides a password that reaches beyond the end of the polled output", async () => {
+  it("local.checkRuns redacts a URL password that extends beyond the output limit", async () => {
     await owner.local.registerCheck({ name: "long", ttl: 3_600_000 });
     await owner.api.local.updateTtl("long", "passing", `GET http://me:${"secret".repeat(100)}@host/path`);
     assert.equal(owner.api.local.checkRuns("long").output, "GET http://host/path");
   });
 
-  it("removes a service at its owner, or from the catalog if it has none", async () => {
+  it("agent.on(node).deregisterService acts at the node's agent, or on the catalog for an external node", async () => {
     await owner.local.registerService({ name: "old" });
     assert.equal(await server.on("Owner").deregisterService("old"), "agent");
     assert.deepEqual([...owner.api.local.services.keys()], ["web"]);
@@ -86,7 +86,7 @@ describe("a repair", () => {
     await assert.rejects(owner.on("external").deregisterService("old"), /has no service with the ID "old"/);
   });
 
-  it("that is mistaken gets an answer that names the mistake", async () => {
+  it("/v1/agent/on/:node rejects each invalid request with a specific error", async () => {
     await owner.local.registerCheck({ name: "ttl", ttl: 3_600_000 });
     assert.match(await ask("PUT", "on/Owner/check/run/ttl"), /^400 .*nothing to run/);
     assert.match(await ask("PUT", "on/Owner/check/run/none"), /^404 Unknown check ID "none"/);
@@ -102,7 +102,7 @@ describe("a repair", () => {
     allow_write_http_from: { http_config: { allow_write_http_from: ["10.0.0.0/8"] } },
   };
   for (const [key, config] of Object.entries(restrictions)) {
-    it(`does not get past ${key}`, async () => {
+    it(`/v1/agent/on/:node cannot bypass ${key}`, async () => {
       const name = key.replaceAll("_", "-");
       const strict = await client(name, config);
       assert.match(await ask("PUT", `on/${name}/service/deregister/web`), new RegExp(`^403 .*${key}`));
@@ -112,7 +112,7 @@ describe("a repair", () => {
     });
   }
 
-  it("from a forbidden address is refused, even through an agent that is allowed", async () => {
+  it("a remote repair from outside allow_write_http_from is rejected even through an allowed agent", async () => {
     await client("near", { http_config: { allow_write_http_from: ["127.0.0.0/8"] } });
     const repairs = server.extensions(repairApi)[0] as RepairApi;
     const repair = { kind: "service/deregister", node: "near", id: "web" } as const;
@@ -120,7 +120,7 @@ describe("a repair", () => {
     assert.deepEqual(await repairs.carryOut(repair), { at: "agent" });
   });
 
-  it("moves the time of a check only with its status, and Consul's own lists do not show it", async () => {
+  it("agent.since() changes only with a check's status, and /v1/health/node omits that time", async () => {
     const write = async (Status: string, Output: string): Promise<number> => {
       const body = JSON.stringify({ Node: "timed", Address: "10.0.0.2", Check: { Name: "c", Status, Output } });
       await server.fetch("/v1/catalog/register", { method: "PUT", body });

@@ -30,7 +30,7 @@ async function bucket(test: TestContext, answer: (headers: IncomingHttpHeaders) 
 }
 
 describe("the S3 target", () => {
-  it("sends the MD5 of a snapshot, and signs its SHA-256", async (test) => {
+  it("the S3 snapshot target uploads with Content-MD5 and x-amz-content-sha256", async (test) => {
     let seen: IncomingHttpHeaders = {};
     const target = await bucket(test, (headers) => {
       seen = headers;
@@ -42,7 +42,7 @@ describe("the S3 target", () => {
     assert.equal(seen["x-amz-content-sha256"], createHash("sha256").update(content).digest("hex"));
   });
 
-  it("reports the server's message without the credentials that it echoes", async (test) => {
+  it("the S3 snapshot target reports the server's error with echoed credentials redacted", async (test) => {
     const target = await bucket(test, ({ authorization, "x-amz-security-token": token }) => [
       403,
       xml(`Bad: ${authorization?.replace(/SignedHeaders=\S+ /, "")} ${token} ${keys.secret_access_key} &#34;end&quot;`),
@@ -51,7 +51,7 @@ describe("the S3 target", () => {
     await assert.rejects(target.read("a.snap", cancel), { message });
   });
 
-  it("tells a file that the bucket retains from one that it may not delete", async (test) => {
+  it("the S3 snapshot target distinguishes object lock from access denied when a delete fails", async (test) => {
     const retaining = await bucket(test, () => [403, xml("Access Denied because object protected by object lock.")]);
     await assert.rejects(retaining.remove("a.snap", cancel), { code: "rejected" });
     const denying = await bucket(test, () => [403, xml("Access Denied")]);
@@ -59,16 +59,16 @@ describe("the S3 target", () => {
   });
 });
 
-describe("the text of an error of S3", () => {
+describe("S3 describeError", () => {
   const described = (body: string) => describeError(utf8(body), [keys.session_token, "pw", ""]);
 
-  it("hides a secret that is escaped, cut or short", () => {
+  it("S3 describeError redacts a secret that is escaped, truncated or short", () => {
     const token = keys.session_token;
     for (const echo of [encodeURIComponent(token), token.replaceAll("/", "&#x2F;"), token.slice(3, 12), "key=pw"])
       assert.equal(described(xml(`got ${echo} upward`)), "AccessDenied: got [hidden] upward", echo);
   });
 
-  it("is the text of a proxy's page, on one bounded line", () => {
+  it("S3 describeError reduces a proxy's HTML error page to one line of bounded length", () => {
     assert.equal(described("<html><h1>413 Request Entity\nToo Large</h1></html>"), "413 Request Entity Too Large");
     assert.ok(described("word ".repeat(100_000)).length < 600);
   });

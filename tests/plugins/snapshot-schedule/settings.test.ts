@@ -2,22 +2,22 @@ import { parseSettings } from "../../../plugins/snapshot-schedule/settings.ts";
 import { backupState } from "../../../plugins/ui/rules/backup.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
-describe("the block snapshot_schedule", () => {
-  it("keeps 30 hourly snapshots by default", () => {
+describe("the snapshot_schedule block", () => {
+  it("snapshot_schedule keeps 30 hourly snapshots by default", () => {
     assert.deepEqual(parseSettings([{ path: "/b" }]), { interval: 3_600_000, retain: 30, path: "/b", scheme: undefined, s3: {} });
   });
 
-  it("takes plain HTTP on loopback, and elsewhere with allow_http", () => {
+  it("snapshot_schedule accepts a plain HTTP S3 endpoint on loopback, or elsewhere with allow_http", () => {
     for (const s3 of [{ endpoint: "http://[::1]:9000" }, { endpoint: "http://minio:9000", allow_http: true }])
       assert.deepEqual(parseSettings({ path: "s3://backups", s3 })?.s3, s3);
   });
 
-  it("names the wrong key, and quotes no secret", () => {
+  it("snapshot_schedule errors name the invalid key and quote no secret", () => {
     const path = "s3://backups";
     const cases: readonly [unknown, RegExp][] = [
       [{}, /\.path must be a folder/],
       [[{ path }, { path }], /must be one block/],
-      [{ path, retian: 1 }, /\.retian is no key/],
+      [{ path, retian: 1 }, /\.retian is not a known key/],
       [{ path, retain: -1 }, /\.retain must/],
       [{ path, interval: "1500ms" }, /\.interval must/],
       [{ path, interval: 60 }, /\.interval must/],
@@ -41,8 +41,8 @@ describe("the block snapshot_schedule", () => {
   });
 });
 
-describe("the state of backups", () => {
-  it("is overdue after two intervals and a minute, unless an error says more", () => {
+describe("backupState", () => {
+  it("backupState is overdue after two snapshot intervals plus a minute, and failing after an error", () => {
     const on = { Enabled: true, IntervalSeconds: 3600, LastSuccess: null, LastError: "" };
     const aged = (AgeSeconds: number) => ({ ...on, LastSuccess: { Name: "a.snap", AgeSeconds } });
     const schedules = [{ ...on, Enabled: false }, on, aged(7260), aged(7261), { ...aged(7261), LastError: "full" }];

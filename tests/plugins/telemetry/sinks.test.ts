@@ -29,7 +29,7 @@ function sink(bind?: Datagrams["bind"]) {
 }
 
 describe("a statsd sink", () => {
-  it("sends a line for each number, gathered for 100 ms", async () => {
+  it("StatsdSink sends one line per metric, batched for 100ms", async () => {
     const { clock, packets, statsd } = sink();
     await statsd.start();
     statsd.tap("counter", "consul.raft.apply", {}, 1);
@@ -43,7 +43,7 @@ describe("a statsd sink", () => {
     ]);
   });
 
-  it("fills packets of 1,400 bytes at most, and sends a full one at once", async () => {
+  it("StatsdSink limits packets to 1,400 bytes and sends a full one immediately", async () => {
     const { packets, statsd } = sink();
     await statsd.start();
     for (let number = 0; number < 200; number++) statsd.tap("counter", "consul.raft.apply", {}, 1);
@@ -51,7 +51,7 @@ describe("a statsd sink", () => {
     for (const packet of packets) assert.ok(packet.length <= 1400 && packet.endsWith("|c\n"));
   });
 
-  it("lets no label forge a line", async () => {
+  it("StatsdSink sanitizes label values so that they cannot inject a line", async () => {
     const { clock, packets, statsd } = sink();
     await statsd.start();
     statsd.tap("counter", "consul.catalog.service.query", { service: "a:1|c\nforged b@2" }, 1);
@@ -59,7 +59,7 @@ describe("a statsd sink", () => {
     assert.deepEqual(packets, ["consul.catalog.service.query.a_1_c_forged_b_2:1.000000|c\n"]);
   });
 
-  it("sends what is left when it stops, and nothing after", async () => {
+  it("StatsdSink flushes when stopped and sends nothing afterwards", async () => {
     const { clock, packets, isClosed, statsd } = sink();
     await statsd.start();
     statsd.tap("counter", "a", {}, 1);
@@ -69,7 +69,7 @@ describe("a statsd sink", () => {
     assert.deepEqual([packets, isClosed()], [["a:1.000000|c\n"], true]);
   });
 
-  it("follows the name of a metrics server, which may not be known at first", async () => {
+  it("StatsdSink re-resolves the server's host name, even if the first lookups fail", async () => {
     const clock = new VirtualClock();
     const sent: string[] = [];
     const bind: Datagrams["bind"] = async (at) => ({ local: at, send: ({ host }) => sent.push(host), close: async () => {} });
@@ -94,7 +94,7 @@ describe("a statsd sink", () => {
     assert.equal(clock.pending, 0);
   });
 
-  it("gives DogStatsD tags and whole counters, as Consul does", async () => {
+  it("StatsdSink sends tags and integer counters to DogStatsD, as Consul does", async () => {
     const clock = new VirtualClock();
     const sent: string[] = [];
     const bind: Datagrams["bind"] = async (at) => ({
@@ -114,7 +114,7 @@ describe("a statsd sink", () => {
     ]);
   });
 
-  it("keeps nothing where it has no socket", async () => {
+  it("StatsdSink does not throw when it cannot bind a socket", async () => {
     const { clock, packets, statsd } = sink(() => Promise.reject(new AgentError("address-in-use", { message: "taken" })));
     await statsd.start();
     statsd.tap("counter", "a", {}, 1);
@@ -145,7 +145,7 @@ describe("a statsite sink", () => {
     return { world, accepted, warnings, statsite, next };
   }
 
-  it("warns once while the metrics server is away, and connects again after it has hung up", async () => {
+  it("StatsiteSink warns once while the server is down and reconnects after a disconnect", async () => {
     const { world, accepted, warnings, statsite, next } = await connectedLate();
     assert.deepEqual(warnings, ["cannot send metrics to statsite"]);
     statsite.tap("counter", "a", { op: "set" }, 1);
@@ -159,7 +159,7 @@ describe("a statsite sink", () => {
     assert.equal(accepted.length, 2);
   });
 
-  it("drops numbers while the metrics server does not read, and goes on afterwards", async () => {
+  it("StatsiteSink drops metrics while the server does not read, and resumes afterwards", async () => {
     const { world, statsite, next } = await connectedLate();
     for (let count = 0; count < 1000; count++) statsite.tap("counter", "x".repeat(1000), {}, 1);
     await world.pass(1000);

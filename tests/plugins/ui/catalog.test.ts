@@ -26,14 +26,14 @@ describe("the web UI's catalog", () => {
     ]),
   );
 
-  it("tells down from degraded, and lets maintenance hide a failure", () => {
+  it("the web UI's buildCatalog distinguishes down from degraded and lets maintenance hide a failure", () => {
     assert.equal(
       catalog.services.map(({ name, health }) => `${name} ${health}`).join(),
       "cart down,web degraded,db maint,auth ok",
     );
   });
 
-  it("sorts rightly after names have come or gone", () => {
+  it("the web UI's buildCatalog keeps natural sort order after services are added or removed", () => {
     const after = (...names: string[]) => {
       const { services, instances } = finish(buildCatalog([node("n", names)], catalog));
       return [services, instances].map((list) => list.map(({ name }) => name).join());
@@ -42,7 +42,7 @@ describe("the web UI's catalog", () => {
     assert.deepEqual(after("web", "b10", "b9"), ["b9,b10,web", "b9,b10,web"]);
   });
 
-  it("parses a list object by object, and refuses anything else", () => {
+  it("the web UI's parseList parses a JSON array of objects and rejects other input", () => {
     const parse = (text: string) => finish(parseList(utf8(text)));
     const list = [{ "}": '"}{', path: "订单\\" }, {}, { deep: [{ er: {} }] }];
     for (const indent of [0, 4]) assert.deepEqual(parse(JSON.stringify(list, null, indent)), list);
@@ -51,14 +51,14 @@ describe("the web UI's catalog", () => {
       assert.throws(() => parse(wrong), SyntaxError);
   });
 
-  it("tells a lost node once, and a service's own trouble beside it", () => {
+  it("the web UI lists a failed node as one problem, separate from a service's own problem", () => {
     assert.deepEqual(
       troublesOf(catalog).map(({ key, health, instances }) => `${key} ${health} ${instances.length}`),
       ["node api-1 crit 2", "service web warn 1"],
     );
   });
 
-  it("puts a service first that several failed nodes took down together", () => {
+  it("the web UI lists a service that is down before the failed nodes that caused it", () => {
     const failed = ["a", "b"].map((name) => node(name, ["web", name], check("serfHealth", "critical")));
     const troubles = troublesOf(finish(buildCatalog([...failed, node("c", ["a", "b"], check("x", "warning"))])));
     assert.deepEqual(
@@ -78,7 +78,7 @@ describe("the web UI's catalog", () => {
     "(": "",
   };
   for (const [search, found] of Object.entries(searches))
-    it(`searches for ${search}`, () =>
+    it(`the web UI's service search returns the expected matches for ${search}`, () =>
       assert.equal(
         catalog.services
           .filter(matcher(search))
@@ -87,14 +87,14 @@ describe("the web UI's catalog", () => {
         found,
       ));
 
-  it("suggests only a name that is near", () => {
+  it("the web UI's search suggests a name only for a close typo", () => {
     assert.deepEqual(
       ["paymets", "orders"].map((typed) => nearest(typed, ["payment", "payments"])),
       ["payments", undefined],
     );
   });
 
-  it("dates failures by changes of status, and older ones by the start of the memory", () => {
+  it("the web UI's spansOf dates failures by status changes, and older ones from the start of the history", () => {
     const change = (time: number, before: string, after?: string): Change => ({
       ID: "",
       Index: time,

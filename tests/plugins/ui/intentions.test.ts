@@ -28,7 +28,7 @@ describe("the web UI's intentions", () => {
     ["source", "web DB allow, * * deny", "web DB allow, * * deny"],
   ] as const;
   for (const [by, matched, expected] of matches)
-    it(`orders for web → db the match by ${by}: ${matched}`, () =>
+    it(`the web UI ranks the intentions for web → db matched by ${by}: ${matched}`, () =>
       assert.equal(textOf(applying(intention("web db"), listOf(matched), by)), expected));
 
   const deletions = [
@@ -37,18 +37,18 @@ describe("the web UI's intentions", () => {
     ["* * deny", "web * allow", ""],
   ] as const;
   for (const [deleted, others, expected] of deletions)
-    it(`names the intentions that decide once ${deleted} is deleted`, () =>
+    it(`the web UI finds the intentions that take effect once "${deleted}" is deleted`, () =>
       assert.equal(textOf(successorsOf(intention(deleted), listOf(`${deleted}, ${others}`))), expected));
 
-  it("calls no intention a plain allow if it demands a JWT", () =>
+  it("the web UI classifies an allow intention that requires a JWT as L7", () =>
     assert.equal(effectOf({ ...intention("web db allow"), JWT: { Providers: [{ Name: "login" }] } }), "l7"));
 
-  it("names every condition of a permission", () => {
+  it("the web UI lists the method, path and header conditions of an L7 permission", () => {
     const HTTP = { PathRegex: "/v[12]", Methods: ["GET"], Header: [{ Name: "x-team", Exact: "a", Invert: true }] };
     assert.deepEqual(conditionsOf({ Action: "deny", HTTP }), ["GET", "PathRegex /v[12]", "Header x-team Exact a Invert"]);
   });
 
-  it("reads the addresses of Consul's UI", () => {
+  it("the web UI's readSlug parses the intention URLs of Consul's UI", () => {
     const slugs = ["default:web:default:db", "default:default:web:default:default:db", "peer:eu:default:web:default:default:db"];
     assert.deepEqual(
       slugs.map(readSlug),

@@ -10,13 +10,13 @@ import { fc } from "../../support/property.ts";
 const pair = (Key: string, text = "", Flags = "0") => ({ Key, Flags, Value: encodeText(text) });
 
 describe("an export file", () => {
-  it("keeps all 64 bits of the flags, and a key that looks like flags", () => {
+  it("the web UI's KV export round-trips 64-bit flags and a key that looks like a flags field", () => {
     const pairs = [pair('a,"flags":1', "值", "18446744073709551615")];
     assert.match(writeExport(pairs), /"flags": 18446744073709551615,/);
     assert.deepEqual(readExport(writeExport(pairs)), { kind: "pairs", pairs });
   });
 
-  it("is refused with the item and the field that are wrong", () => {
+  it("the web UI's KV import reports the invalid item and field", () => {
     for (const json of ["{", "{}"]) assert.deepEqual(readExport(json), { kind: "no-list" });
     const items = { key: "null", flags: '{"key":"b","flags":18446744073709551616}', value: '{"key":"b","value":"?"}' };
     for (const [field, item] of Object.entries(items))
@@ -25,7 +25,7 @@ describe("an export file", () => {
 });
 
 describe("writes", () => {
-  it("expect the version that was read, and skip equal pairs", () => {
+  it("the web UI's KV writes use CAS on the index that was read and skip unchanged pairs", () => {
     const present = ["same", "value", "flags"].map((key, at) => ({ ...pair(key), Value: null, ModifyIndex: at + 1 }));
     const writes = writesFor([pair("same"), pair("value", "x"), pair("flags", "", "1"), pair("new")], present);
     assert.deepEqual(
@@ -34,7 +34,7 @@ describe("writes", () => {
     );
   });
 
-  it("are cut into batches by number and by size", () => {
+  it("the web UI's KV writes are split into batches by count and size", () => {
     const cut = (sizes: number[]) =>
       [...batchesOf(sizes.map((size) => writing({ after: pair("k", "x".repeat(size)) })))].map(({ length }) => length);
     assert.deepEqual(cut(Array(130).fill(1)), [64, 64, 2]);
@@ -42,14 +42,14 @@ describe("writes", () => {
   });
 });
 
-describe("a pair", () => {
-  it("is text only if an editor would keep its bytes", () =>
+describe("KV pairs", () => {
+  it("the web UI treats a KV value as text only if editing would preserve its bytes", () =>
     assert.deepEqual(
       [encodeText("\uFEFFa"), "/w==", "AA==", null].map((Value) => textOf({ Value })),
       ["\uFEFFa", undefined, undefined, ""],
     ));
 
-  it("is addressed only up to a segment that a URL would resolve", () =>
+  it("the web UI's addressablePart cuts a key before any part that is unsafe in a URL path", () =>
     assert.deepEqual(["a/../b", "a//b", "/a", "a/.", "a/.b/", "a../b", "a b\u200Bc"].map(addressablePart), [
       "a/",
       "a/",
@@ -61,16 +61,16 @@ describe("a pair", () => {
     ]));
 });
 
-describe("the rows", () => {
+describe("rows of the KV tree and search", () => {
   const names = ["a", "b/", "b/c", "b/d/e", "b0", "f/g"];
 
-  it("of a tree have folders first, with their counts", () =>
+  it("the web UI's KV tree lists folders first, with their key counts", () =>
     assert.deepEqual(
       treeRows(names, "", new Set(["b/"])).map((row) => Object.values(row).join(" ")),
       ["b/ 0 3", "b/d/ 1 1", "b/c 1", "f/ 0 1", "a 0", "b0 0"],
     ));
 
-  it("of an open tree hold each key and folder once", () =>
+  it("the web UI's fully expanded KV tree lists each key and folder exactly once", () =>
     fc.assert(
       fc.property(fc.uniqueArray(fc.stringMatching(/^[a./0]{1,6}$/)), (keys) => {
         const folders = new Set(keys.flatMap(foldersOf));
@@ -83,15 +83,15 @@ describe("the rows", () => {
       }),
     ));
 
-  it("of a search have every word, with matching names before matching values", () => {
+  it("the web UI's KV search requires every term and ranks key matches before value matches", () => {
     const found = (search: string) => searchRows(names, new Map([["a", "(G)"]]), search).map(({ path }) => path);
     assert.deepEqual(["g", "a (g", "b E", "."].map(found), [["f/g", "a"], ["a"], ["b/d/e"], []]);
   });
 });
 
-describe("the values for a search", () => {
+describe("parseValues", () => {
   const name = fc.array(fc.constantFrom("},{", '"', "a", "\\", "]", "[", " ")).map((parts) => parts.join(""));
-  it("are parsed in steps, whatever the names look like", () =>
+  it("the web UI's parseValues parses a KV list incrementally, even with JSON syntax in the keys", () =>
     fc.assert(
       fc.property(fc.uniqueArray(name), fc.nat(80), fc.nat(2), (keys, stepLength, indentation) => {
         const json = JSON.stringify(

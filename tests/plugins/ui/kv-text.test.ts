@@ -10,14 +10,14 @@ import { fc } from "../../support/property.ts";
 const lines = (letters: string) => [...letters].join("\n");
 const anyText = fc.stringMatching(/^[a-d]{0,10}$/).map(lines);
 
-describe("a merge", () => {
+describe("the KV editor's three-way merge", () => {
   for (const [name, mine, theirs, ...outcomes] of [
-    ["joins changes of neighbouring lines", "aXcd", "abYd", "aXYd", "aXYd"],
-    ["disputes only the line that both changed", "XYcd", "aZcd", "XYcd", "XZcd"],
-    ["takes the same insertion once", "abXcd", "abXcd", "abXcd", "abXcd"],
-    ["disputes different insertions at one place", "abXcd", "abYcd", "abXcd", "abYcd"],
-    ["disputes a change within removed lines", "ad", "abYd", "ad", "abYd"],
-    ["keeps an insertion before a changed line", "aXbcd", "aYcd", "aXYcd", "aXYcd"],
+    ["the KV editor's merge combines changes to adjacent lines", "aXcd", "abYd", "aXYd", "aXYd"],
+    ["the KV editor's merge reports a conflict only for the line that both sides changed", "XYcd", "aZcd", "XYcd", "XZcd"],
+    ["the KV editor's merge applies an identical insertion once", "abXcd", "abXcd", "abXcd", "abXcd"],
+    ["the KV editor's merge reports a conflict for different insertions at one position", "abXcd", "abYcd", "abXcd", "abYcd"],
+    ["the KV editor's merge reports a conflict for a change within deleted lines", "ad", "abYd", "ad", "abYd"],
+    ["the KV editor's merge keeps an insertion before a changed line", "aXbcd", "aYcd", "aXYcd", "aXYcd"],
   ] as const)
     it(name, () => {
       const merged = merge({ base: lines("abcd"), mine: lines(mine), theirs: lines(theirs) });
@@ -27,7 +27,7 @@ describe("a merge", () => {
       );
     });
 
-  it("needs no choice if one side is unchanged, or both are equal", () =>
+  it("the KV editor's merge has no conflict if one side is unchanged or both are equal", () =>
     fc.assert(
       fc.property(anyText, anyText, (base, mine) => {
         for (const theirs of [base, mine])
@@ -38,7 +38,7 @@ describe("a merge", () => {
       }),
     ));
 
-  it("treats both sides alike", () =>
+  it("the KV editor's merge is symmetric in its two sides", () =>
     fc.assert(
       fc.property(anyText, anyText, anyText, (base, a, b) =>
         assert.equal(
@@ -48,7 +48,7 @@ describe("a merge", () => {
       ),
     ));
 
-  it("marks lines by their numbers on each side", () => {
+  it("the KV editor's merge marks changes by each side's own line numbers", () => {
     const { marks } = merge({ base: lines("abc"), mine: lines("NabX"), theirs: lines("bY") });
     assert.deepEqual(
       sides.map((side) => Object.fromEntries(marks[side])),
@@ -57,8 +57,8 @@ describe("a merge", () => {
   });
 });
 
-describe("a comparison", () => {
-  it("leaves the same lines unmarked on both sides", () =>
+describe("the KV editor's diff", () => {
+  it("the KV editor's diff leaves the same lines unmarked on both sides", () =>
     fc.assert(
       fc.property(anyText, anyText, (before, after) => {
         const marks = marksOf({ before, after });
@@ -69,10 +69,10 @@ describe("a comparison", () => {
       }),
     ));
 
-  it("gives up on texts that differ in thousands of lines", () =>
+  it("the KV editor's diff marks every line when thousands of lines differ", () =>
     assert.equal(marksOf({ before: lines("ab".repeat(5000)), after: lines("ac".repeat(5000)) }).after.size, 10_000));
 
-  it("is told in a few words", () => {
+  it("the KV editor summarizes a diff as a changed setting, a reformatting or line counts", () => {
     const before = '{\n "a": "x y",\n "card": {\n  "b": 1,\n  "daily": 5\n }\n}';
     const told = (after: string) => Object.values(summarize({ before, after })).join(" ");
     assert.equal(told(before.replace("5", "8")), "setting card.daily 5 8");
@@ -82,8 +82,8 @@ describe("a comparison", () => {
   });
 });
 
-describe("a value", () => {
-  it("has the format of its name, or else of its start", () => {
+describe("the KV editor's value formats", () => {
+  it("the KV editor detects a value's format from the key's extension, or else from the content", () => {
     const cases = {
       "a.yml": "{}",
       "a.txt": "{}",
@@ -104,7 +104,7 @@ describe("a value", () => {
     ["YAML", "- a: http://b#c # d", "name a, value http://b#c, comment # d", "a: 1\n b: 2", "2:3"],
     ["HCL", 'a = "#b" // c', 'name a, value "#b", comment // c', "a = 1\nb = ?", "2:5"],
   ] as const)
-    it(`in ${format} is coloured and checked`, () => {
+    it(`the KV editor highlights ${format} and locates its syntax errors`, () => {
       const coloured = colour(line, format).filter(({ role }) => role !== "plain");
       assert.equal(coloured.map(({ role, text }) => `${role} ${text}`).join(", "), expected);
       assert.equal(firstMistake(line, format), undefined);
@@ -113,7 +113,7 @@ describe("a value", () => {
       assert.ok(firstMistake("[".repeat(100_000), format));
     });
 
-  it("loses no character to its colours", () =>
+  it("the KV editor's syntax highlighting preserves every character", () =>
     fc.assert(
       fc.property(fc.string(), fc.constantFrom<Format>("JSON", "YAML", "HCL"), (line, format) =>
         assert.equal(

@@ -13,17 +13,19 @@ const samples = (counts: Record<string, number>): Metrics => ({
 });
 
 describe("metrics", () => {
-  it("have the time of their interval", () => assert.equal(startOf(empty), Date.UTC(2026, 11, 27, 4, 50, 10)));
+  it("the web UI parses the Timestamp of a metrics interval", () =>
+    assert.equal(startOf(empty), Date.UTC(2026, 11, 27, 4, 50, 10)));
 
   for (const [what, counts, http] of [
     ["Consul 1.8", { "consul.http.GET.v1.kv._": 20, "consul.http.PUT.v1.kv._": 10 }, 3],
-    ["Consul 1.9, which has both names", { "consul.http.GET.v1.kv._": 20, "consul.api.http": 20 }, 2],
+    ["Consul 1.9 (two metric names)", { "consul.http.GET.v1.kv._": 20, "consul.api.http": 20 }, 2],
     ["Consul 1.21", { "consul.api.http": 20 }, 2],
     ["an agent with another prefix", { "prod.http.GET.v1.kv._": 20, "prod.kvs.apply": 5 }, 2],
   ] as const)
-    it(`count each HTTP request of ${what} once`, () => assert.equal(requestRates(samples(counts)).http, http));
+    it(`the web UI's request rate counts each HTTP request of ${what} once`, () =>
+      assert.equal(requestRates(samples(counts)).http, http));
 
-  it("have no commit time without a commit", () => {
+  it("the web UI computes the mean and maximum Raft commit time only if there was a commit", () => {
     assert.equal(commitTime(empty), undefined);
     assert.deepEqual(commitTime(samples({ "consul.raft.commitTime": 4 })), { mean: 3, max: 7 });
   });
@@ -35,13 +37,14 @@ describe("memory", () => {
     [70, "near-limit"],
     [85, "full"],
   ] as const)
-    it(`is ${state} at ${used} % of the limit`, () =>
+    it(`the web UI rates memory use as ${state} at ${used}% of the limit`, () =>
       assert.equal(
         memoryUse(gauges({ "consul.host.memory.used_bytes": used, "consul.host.memory.limit_bytes": 100 }))?.state,
         state,
       ));
 
-  it("has no state without a limit", () => assert.equal(memoryUse(gauges({ "consul.runtime.alloc_bytes": 1 })), undefined));
+  it("the web UI does not rate memory use without a limit", () =>
+    assert.equal(memoryUse(gauges({ "consul.runtime.alloc_bytes": 1 })), undefined));
 });
 
 describe("a certificate", () => {
@@ -53,7 +56,7 @@ describe("a certificate", () => {
     ["cert", 5, true, "expiring"],
     ["ca", 24, true, "expiring"],
   ] as const)
-    it(`${name} with ${hours} h left is ${state}${usesAutoEncrypt ? " under auto_encrypt" : ""}`, () =>
+    it(`the web UI rates a TLS ${name} with ${hours}h left as ${state}${usesAutoEncrypt ? " under auto_encrypt" : ""}`, () =>
       assert.deepEqual(certificatesOf(gauges({ [`consul.agent.tls.${name}.expiry`]: hours * 3600 }), usesAutoEncrypt), [
         { name, left: hours * 3_600_000, state },
       ]));

@@ -1,8 +1,8 @@
 import { optionsKey } from "../../../plugins/ui/page/base/options-key.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
-describe("the key of a live question", () => {
-  it("is shared only by those who read the answer in the same way", () => {
+describe("optionsKey", () => {
+  it("the web UI's optionsKey is equal only for live queries with the same options and response parser", () => {
     const [read, twin] = [1, 2].map((result) => () => result);
     const all = [{}, { read }, { read: twin }, { read, every: 1 }, { read, accept: [429] }];
     assert.equal(new Set(all.map(optionsKey)).size, all.length);

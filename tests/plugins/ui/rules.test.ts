@@ -20,7 +20,8 @@ describe("the state of a check", () => {
     ["its status is unknown", { Status: "" }, 0, "crit"],
   ];
   for (const [condition, fields, waited, state] of table)
-    it(`is ${state} if ${condition}`, () => assert.equal(checkState({ ...fresh, ...fields }, waited), state));
+    it(`the web UI rates a check as ${state} if ${condition}`, () =>
+      assert.equal(checkState({ ...fresh, ...fields }, waited), state));
 });
 
 describe("the state of a service", () => {
@@ -40,7 +41,7 @@ describe("the state of a service", () => {
     "ok crit+maint": "maint",
   };
   for (const [instances, state] of Object.entries(table))
-    it(`is ${state} with the instances ${instances}`, () => {
+    it(`the web UI rates a service as ${state} with the instances ${instances}`, () => {
       const states = instances.split(" ").map((checks) => instanceState(checks.split("+") as CheckState[]));
       assert.equal(
         serviceState((wanted) => states.filter((one) => one === wanted).length),
@@ -102,16 +103,18 @@ describe("the health of the cluster", () => {
     ["", undefined, "leaderless", undefined],
   ];
   for (const [servers, autopilot, state, tolerance] of table)
-    it(`is ${state} with the servers "${servers}" and autopilot's tolerance ${autopilot}`, () => {
+    it(`clusterHealth is ${state} with the servers "${servers}" and autopilot failure tolerance ${autopilot}`, () => {
       const found = judge(servers, autopilot);
       assert.deepEqual([found.state, found.tolerance], [state, tolerance]);
     });
 
-  it("is at risk with one server that expects three", () => assert.equal(judge("L", 0, "3").state, "atRisk"));
+  it("clusterHealth is atRisk for a single server with bootstrap_expect 3", () =>
+    assert.equal(judge("L", 0, "3").state, "atRisk"));
 
-  it("is unknown while Raft has not answered", () => assert.equal(clusterHealth({ peers: undefined }).state, "unknown"));
+  it("clusterHealth is unknown until the Raft peers are loaded", () =>
+    assert.equal(clusterHealth({ peers: undefined }).state, "unknown"));
 
-  it("names the failed and the removed servers without a leader", () => {
+  it("clusterHealth identifies failed and removed servers when there is no leader", () => {
     const { servers, removed, votersAlive, quorum } = judge("afhr", 1);
     assert.deepEqual(
       [servers.map(({ state }) => state), removed, votersAlive, quorum],
@@ -120,7 +123,7 @@ describe("the health of the cluster", () => {
     assert.deepEqual(failedMembers([member("a", 1), member("b", 4), member("c", 3)]), ["b"]);
   });
 
-  it("finds the voters without operator:read", () => {
+  it("peersOf derives the Raft voters from peer addresses and members, without operator:read", () => {
     const peers = peersOf(["[::1]:1", "[::1]:2"], "[::1]:2", [member("1", 1)]);
     assert.deepEqual(
       peers.map(({ Node, Leader }) => `${Node} ${Leader}`),

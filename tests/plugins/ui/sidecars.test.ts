@@ -19,12 +19,28 @@ const catalogOf = (Services: ServiceRecord[], Checks: Check[] = []) =>
 
 describe("the web UI's sidecars", () => {
   const listings: [string, ServiceRecord[], string][] = [
-    ["folds a proxy into the instance that it names", [proxy("web", "b"), plain("web", "a"), plain("web", "b")], "a b+proxy"],
-    ["folds a proxy that names only the service into its only instance", [plain("web"), proxy("web")], "web+proxy"],
-    ["lists a proxy that could serve either of two instances", [plain("web", "a"), plain("web", "b"), proxy("web")], "proxy a b"],
-    ["lists a proxy whose destination is not registered", [plain("db"), proxy("web", "web")], "db proxy"],
-    ["lists a proxy that names the instance of another service", [plain("db"), proxy("web", "db")], "db proxy"],
-    ["lists a gateway", [{ ...plain("edge"), Kind: "ingress-gateway" }], "edge"],
+    [
+      "the web UI groups a sidecar proxy with the instance in its DestinationServiceID",
+      [proxy("web", "b"), plain("web", "a"), plain("web", "b")],
+      "a b+proxy",
+    ],
+    [
+      "the web UI groups a proxy without DestinationServiceID with the service's only instance",
+      [plain("web"), proxy("web")],
+      "web+proxy",
+    ],
+    [
+      "the web UI lists a proxy separately if it could serve either of two instances",
+      [plain("web", "a"), plain("web", "b"), proxy("web")],
+      "proxy a b",
+    ],
+    ["the web UI lists a proxy separately if its destination is not registered", [plain("db"), proxy("web", "web")], "db proxy"],
+    [
+      "the web UI lists a proxy separately if its DestinationServiceID belongs to another service",
+      [plain("db"), proxy("web", "db")],
+      "db proxy",
+    ],
+    ["the web UI lists a gateway as a service of its own", [{ ...plain("edge"), Kind: "ingress-gateway" }], "edge"],
   ];
   for (const [name, services, expected] of listings)
     it(name, () => {
@@ -35,9 +51,19 @@ describe("the web UI's sidecars", () => {
 
   const resting = (id: string) => failing(id, `_service_maintenance:${id}`);
   const ratings: [string, Check[], string, boolean][] = [
-    ["fails an instance with its sidecar, though DNS still returns it", [failing("proxy")], "crit", true],
-    ["lets the maintenance of a sidecar hide no failure of the service", [resting("proxy"), failing("web")], "crit", false],
-    ["lets the maintenance of the service hide a failure of its sidecar", [resting("web"), failing("proxy")], "maint", false],
+    ["the web UI shows an instance with a failing sidecar as critical but still in DNS", [failing("proxy")], "crit", true],
+    [
+      "the web UI shows a failing instance as critical while its sidecar is in maintenance",
+      [resting("proxy"), failing("web")],
+      "crit",
+      false,
+    ],
+    [
+      "the web UI shows an instance as in maintenance even if its sidecar is failing",
+      [resting("web"), failing("proxy")],
+      "maint",
+      false,
+    ],
   ];
   for (const [name, checks, health, inDns] of ratings)
     it(name, () => {

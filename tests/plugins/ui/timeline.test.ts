@@ -44,7 +44,7 @@ describe("the timeline of a service", () => {
     "1 a passing, 2 a critical, 3 a passing, 4 a critical, 6 a passing": "ok down ok down ok: recovered 4-6",
   };
   for (const [script, expected] of Object.entries(table))
-    it(`reads "${script}" as ${expected}`, () => {
+    it(`the web UI's timeline shows "${script}" as ${expected}`, () => {
       const changes = play(script);
       const spans = spansOf(changes, [], 0);
       const lives = registrationsOf(changes).map((one) => ({
@@ -56,7 +56,7 @@ describe("the timeline of a service", () => {
       assert.equal(`${periods.map(({ health }) => health).join(" ")}: ${kind} ${from / 1000}-${to / 1000}`, expected);
     });
 
-  it("has an axis that fits its oldest trouble, up to a day", () => {
+  it("the web UI's timeline fits its axis to the oldest failure, up to one day", () => {
     const minutes = (age: number) =>
       fittingRange([{ spans: [{ from: -age * 60_000 }] } as unknown as Lane], -Infinity, 0) / 60_000;
     assert.deepEqual([0.2, 10, 100, 5000].map(minutes), [0.5, 12, 120, 1440]);
@@ -72,7 +72,7 @@ describe("the events of a service", () => {
     "1 a passing, 9 a gone": "registered removed",
   };
   for (const [script, verbs] of Object.entries(table))
-    it(`tell "${script}" as ${verbs}`, () =>
+    it(`the web UI's event list shows "${script}" as ${verbs}`, () =>
       assert.equal(
         storiesOf(play(script))
           .map(({ verb }) => verb)

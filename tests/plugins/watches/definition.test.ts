@@ -34,10 +34,10 @@ async function readAs(fragment: string): Promise<string> {
 
 describe("an element of `watches`", () => {
   for (const { kind, title, input, outcome } of readCases("watches.txt")) {
-    it(`${kind}: ${title}`, async () => assert.equal(await readAs(input), outcome));
+    it(`watchDefinition (${kind}): ${title}`, async () => assert.equal(await readAs(input), outcome));
   }
 
-  it("whatever it is, is read or refused, and never breaks anything", () => {
+  it("watchDefinition either parses a random `watches` entry or throws config-invalid", () => {
     const names = ["type", "key", "tag", "args", "handler", "handler_type", "http_handler_config", "stale", "token", "service"];
     const value = fc.oneof(fc.jsonValue(), fc.constantFrom("key", "service", "http", "script", "checks", "__proto__"));
     fc.assert(

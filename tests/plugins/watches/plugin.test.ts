@@ -121,8 +121,8 @@ async function started(...watches: readonly Readonly<Record<string, unknown>>[])
   return scene;
 }
 
-describe("watches of the configuration", () => {
-  it("a program runs now and after each change, with the state on its standard input and the index in CONSUL_INDEX", async () => {
+describe("configured watches", () => {
+  it("a configured watch runs its handler at start and on each change, with JSON on stdin and CONSUL_INDEX", async () => {
     const scene = await started({ ...watchA, token: "secret", datacenter: "dc2" });
     await scene.change();
     assert.deepEqual(scene.asked, [
@@ -144,7 +144,7 @@ describe("watches of the configuration", () => {
     await scene.host.stop(500);
   });
 
-  it("a service of the agent is followed by its hash", async () => {
+  it("an agent_service watch blocks on the service's content hash", async () => {
     const scene = await started({ type: "agent_service", service_id: "web", args: ["./go"] });
     await scene.change();
     assert.deepEqual(
@@ -158,14 +158,14 @@ describe("watches of the configuration", () => {
     await scene.host.stop(500);
   });
 
-  it("a script runs in the shell, with a word on its being deprecated", async () => {
+  it("a watch's `handler` field runs in a shell and logs a deprecation warning", async () => {
     const scene = await started({ type: "key", key: "a", handler: "cat | wc" });
     assert.deepEqual(scene.commands[0]?.command.argv, ["/bin/test-shell", "-c", "cat | wc"]);
     assert.match(scene.log[0] as string, /^warn agent: The 'handler' field in watches has been deprecated/);
     await scene.host.stop(500);
   });
 
-  it("how a program fails, and of long outputs the end, is logged; the watch goes on", async () => {
+  it("a watch logs its handler's failures and truncated output, and keeps running", async () => {
     const scene = await started(watchA);
     const output = utf8("the end");
     const exits: readonly ProcessResult[] = [
@@ -189,7 +189,7 @@ describe("watches of the configuration", () => {
     await scene.host.stop(500);
   });
 
-  it("a URL gets the state with the index as a header; what it answers is logged, the end of it", async () => {
+  it("a watch's HTTP handler sends the result with X-Consul-Index and logs the truncated response", async () => {
     const header = { "x-a": ["b", "c"], "content-type": ["text/x"] };
     const request = { path: "http://h/", method: "PUT", timeout: "2s", tls_skip_verify: true, header };
     const scene = await started({ type: "key", key: "a", handler_type: "http", http_handler_config: request });
@@ -217,7 +217,7 @@ describe("watches of the configuration", () => {
     await scene.host.stop(500);
   });
 
-  it("a reload ends them and begins those of the new configuration", async () => {
+  it("a reload stops the old watches and starts those of the new configuration", async () => {
     const scene = await started(watchA);
     const next = { watches: [{ ...watchA, args: ["./other"] }], httpAddrs: [{}], httpsAddrs: [] } as unknown as AgentConfig;
     scene.hooks.notify("configReloaded", scene.hooks.filter("reloadConfig", next));
@@ -230,7 +230,7 @@ describe("watches of the configuration", () => {
     await scene.host.stop(500);
   });
 
-  it("a reload with a watch that is wrong is refused, and those that run go on", async () => {
+  it("a reload with an invalid watch is rejected and the running watches continue", async () => {
     const scene = await started(watchA);
     const wrong = { watches: [{ type: "key" }], httpAddrs: [{}], httpsAddrs: [] } as unknown as AgentConfig;
     assert.throws(() => scene.hooks.filter("reloadConfig", wrong), {
@@ -241,7 +241,7 @@ describe("watches of the configuration", () => {
     await scene.host.stop(500);
   });
 
-  it("a reload lets a program finish; a stop does so for as long as plugins have, then it is killed", async () => {
+  it("a running watch handler survives a reload and is killed after the shutdown grace period", async () => {
     const scene = await started(watchA);
     scene.exit = "never";
     await scene.change();
@@ -260,7 +260,7 @@ describe("watches of the configuration", () => {
     assert.equal(scene.clock.pending, 0);
   });
 
-  it("one that is wrong, or an agent without an HTTP API, stops the start in Consul's words", async () => {
+  it("an invalid watch, or a watch without an HTTP listener, fails agent startup with Consul's error", async () => {
     await assert.rejects(new Scene([watchA, { type: "connect_roots", args: ["x"] }]).host.start(), {
       message: "Watch type connect_roots is not allowed in agent config",
     });

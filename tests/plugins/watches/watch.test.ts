@@ -41,8 +41,8 @@ function watched(answers: readonly Scripted[]) {
   return { clock, stop, asked, failures, seen, ended };
 }
 
-describe("following a part of the state", () => {
-  it("hands on each new content with its index, and passes over indexes at which nothing changed", async () => {
+describe("followState", () => {
+  it("a watch yields each changed result with its index and skips unchanged ones", async () => {
     const { seen, asked, stop, ended } = watched([
       [3, ""],
       [5, "x"],
@@ -59,7 +59,7 @@ describe("following a part of the state", () => {
     await ended;
   });
 
-  it("failures are told and tried again after 5 s times their number squared, at most 3 min; a success restarts", async () => {
+  it("a watch retries errors with quadratic backoff from 5s to 3min, reset by a success", async () => {
     const { clock, failures, asked, stop, ended } = watched([...Array.from({ length: 8 }, () => "refused"), [1, "x"], "refused"]);
     await settle();
     await clock.advance(2_000_000);
@@ -72,7 +72,7 @@ describe("following a part of the state", () => {
     await ended;
   });
 
-  it("after a failure the whole state is asked for, and what was known is no news", async () => {
+  it("a watch drops its index after an error and does not yield the same result again", async () => {
     const { clock, seen, asked, stop, ended } = watched([[5, "x"], "gone", [5, "x"], [7, "y"]]);
     await settle();
     await clock.advance(10_000);
@@ -85,7 +85,7 @@ describe("following a part of the state", () => {
     await ended;
   });
 
-  it("stopped while it waits for an answer or for its next attempt, it ends at once and says nothing", async () => {
+  it("a watch stopped during a request or backoff ends immediately without reporting an error", async () => {
     for (const answers of [["hang"], ["refused"]] as const) {
       const { stop, ended, failures, clock } = watched(answers);
       await settle();

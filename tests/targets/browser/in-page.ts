@@ -4,7 +4,7 @@ import { type Bytes, utf8 } from "../../../core/types/bytes.ts";
 import { assert, it } from "../../support/harness.ts";
 import { runWebContracts } from "../web/contracts.ts";
 
-it("a change is one strict transaction", async () => {
+it("the IndexedDB store writes a batch in one transaction with strict durability", async () => {
   const cells = await openIndexedDb("strict");
   const { transaction } = IDBDatabase.prototype;
   const seen: string[] = [];
@@ -20,7 +20,7 @@ it("a change is one strict transaction", async () => {
   await cells.close();
 });
 
-it("a change that fails halfway leaves nothing", async () => {
+it("the IndexedDB store rolls back a batch that fails halfway", async () => {
   const cells = await openIndexedDb("halfway");
   const unstorable = Symbol() as unknown as Bytes;
   await assert.rejects(cells.change(new Map(Object.entries({ a: utf8("1"), b: unstorable }))), /cloned/);

@@ -16,7 +16,7 @@ export class Contracts {
   async fetch(): Promise<Response> {
     const { storage } = this.#state;
     alarmsContract("workerd", () => new SqlAlarms(storage));
-    it("a start drops the alarms that have no owner", async () => {
+    it("SqlAlarms.droppingUnclaimed deletes the alarms that are not read during startup", async () => {
       const alarms = new SqlAlarms(storage);
       for (const name of ["owned", "orphan"]) alarms.set(name, {});
       await alarms.droppingUnclaimed(async () => alarms.get("owned"));

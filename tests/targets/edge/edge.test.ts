@@ -10,7 +10,7 @@ import { bundleWorker, deploy, token } from "./deployment.ts";
 const example = await bundleWorker();
 
 describe("the example project in workerd", () => {
-  it("serves the commands of consul", async (test) => {
+  it("a Durable Object agent serves the members, kv, services, snapshot and lock commands, but not leave", async (test) => {
     const { consul, put, workerd } = await deploy(test, example);
     const begun = performance.now();
     await put("/v1/kv/first");
@@ -31,7 +31,7 @@ describe("the example project in workerd", () => {
     await assert.rejects(consul("leave"), /403/);
   });
 
-  it("acts on exactly the name that it was given", async (test) => {
+  it("a Durable Object agent does not resolve `//`, `..` or a backslash in a KV key to another key", async (test) => {
     const { consul, get, workerd } = await deploy(test, example);
     await consul("kv", "put", "a/b", "other");
     for (const key of ["a//b", "x/../a/b", "..", "a\\b"]) {
@@ -46,7 +46,7 @@ describe("the example project in workerd", () => {
     assert.deepEqual(await get("/v1/kv/?keys"), ["a/b"]);
   });
 
-  it("demands the token, and takes it in each of Consul's three ways", async (test) => {
+  it("a Durable Object agent requires its token as ?token, a bearer token or X-Consul-Token", async (test) => {
     const { ask } = await deploy(test, example);
     const status = async (path: string, headers = {}) => (await ask(path, { headers })).status;
     for (const path of ["/", "/v1/agent/self", `/v1/kv/a?token=${token}x`, "/rendezvous/%2e%2e/v1/agent/self"])
@@ -58,7 +58,7 @@ describe("the example project in workerd", () => {
     assert.equal(await status("/v1/agent/self", { "X-Consul-Token": token }), 200);
   });
 
-  it("serves nobody if its variables are wrong, and says how to fix them", async (test) => {
+  it("a Durable Object agent reports a missing CONSUL_HTTP_TOKEN or an invalid CONSUL_LOCAL_CONFIG", async (test) => {
     for (const [variables, sentence] of [
       [{ CONSUL_HTTP_TOKEN: "" }, /Set the secret CONSUL_HTTP_TOKEN/],
       [{ CONSUL_LOCAL_CONFIG: "{" }, /CONSUL_LOCAL_CONFIG must be JSON/],
@@ -67,7 +67,7 @@ describe("the example project in workerd", () => {
       await assert.rejects((await deploy(test, example, variables)).get("/v1/agent/self"), sentence);
   });
 
-  it("has every acknowledged write after kill -9 under load, across snapshots of its log", async (test) => {
+  it("a Durable Object agent keeps every acknowledged write after kill -9 under load and Raft snapshots", async (test) => {
     const edge = await deploy(test, example, { CONSUL_LOCAL_CONFIG: { raft_snapshot_threshold: 50 } });
     const acknowledged: string[] = [];
     for (const round of [1, 2, 3]) {
@@ -94,7 +94,7 @@ describe("the example project in workerd", () => {
     assert.ok((await edge.get("/v1/agent/self")).Stats.raft.last_snapshot_index > 0);
   });
 
-  it("lets two agents meet", async (test) => {
+  it("a Durable Object serves as the rendezvous server through which two agents join", async (test) => {
     const { consul, workerd } = await deploy(test, example);
     const endpoint = `${workerd.url}/rendezvous`;
     const made = await consul("rendezvous", "token", "create", "me/a", `-endpoint=${endpoint}`);
@@ -107,7 +107,7 @@ describe("the example project in workerd", () => {
     );
   });
 
-  it("is a read-only copy of Consul's snapshot, if told so", async (test) => {
+  it("a Durable Object agent with snapshot_copy serves a restored Consul snapshot read-only", async (test) => {
     const edge = await deploy(test, example, { CONSUL_LOCAL_CONFIG: { snapshot_copy: true } });
     await edge.consul("snapshot", "restore", "-partial", join(root, "tests/vectors/consul-snapshot-full.snap"));
     await edge.killAndRestart();
@@ -117,13 +117,13 @@ describe("the example project in workerd", () => {
 });
 
 describe("other Workers", () => {
-  it("a subclass adds a route, as the documentation lists it", async (test) => {
+  it("the Durable Object subclass in the edge guide adds an HTTP route", async (test) => {
     const listing = new Page("docs/guides/edge.md").take("/v1/hello");
     const edge = await deploy(test, await bundleWorker(`${listing}export { default } from "./worker.js";`));
     assert.deepEqual(await edge.get("/v1/hello"), { from: "edge" });
   });
 
-  it("the library proconsul gives an agent in memory", async (test) => {
+  it("createAgent runs an in-memory agent inside a Worker", async (test) => {
     const worker = await bundleWorker(`import { createAgent } from "proconsul";
       export { default } from "./worker.js";
       export class Consul {

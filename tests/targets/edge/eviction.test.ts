@@ -31,7 +31,7 @@ async function start(test: TestContext, config: object = {}) {
 }
 
 describe("a Durable Object that is killed, evicted or asleep", () => {
-  it("holds a lock for twice the TTL after the last renewal, however often it starts", async (test) => {
+  it("a Durable Object agent holds a lock for twice the session TTL after a renewal, across restarts", async (test) => {
     const { put, get, ask, killUntil } = await start(test);
     const { ID } = await put("/v1/session/create", { TTL: "5h" });
     await put(`/v1/kv/lock?acquire=${ID}`);
@@ -44,7 +44,7 @@ describe("a Durable Object that is killed, evicted or asleep", () => {
     assert.equal((await ask(`/v1/session/renew/${ID}`, { method: "PUT" })).status, 404);
   });
 
-  it("keeps a lock-delay across a start, and has ended it when it wakes after its time", async (test) => {
+  it("a Durable Object agent keeps a lock-delay across a restart and lets it expire while stopped", async (test) => {
     const { put, killUntil } = await start(test);
     const [old, next] = [await put("/v1/session/create", { LockDelay: "60s" }), await put("/v1/session/create", {})];
     await put(`/v1/kv/lock?acquire=${old.ID}`);
@@ -55,7 +55,7 @@ describe("a Durable Object that is killed, evicted or asleep", () => {
     assert.equal(await put(`/v1/kv/lock?acquire=${next.ID}`), true);
   });
 
-  it("fails a check a TTL after its last update, and then reaps its service", async (test) => {
+  it("a Durable Object agent applies a check's TTL and DeregisterCriticalServiceAfter across restarts", async (test) => {
     const { put, get, killUntil } = await start(test);
     const checksAt = async (hour: number): Promise<string[]> => {
       await killUntil(hour);
@@ -73,7 +73,7 @@ describe("a Durable Object that is killed, evicted or asleep", () => {
     assert.deepEqual(await checksAt(30), []);
   });
 
-  it("keeps maintenance until it is ended", async (test) => {
+  it("a Durable Object agent keeps node and service maintenance mode across restarts", async (test) => {
     const { put, get, killUntil } = await start(test);
     await put("/v1/agent/service/register", { Name: "web" });
     for (const enable of [true, false]) {
@@ -85,7 +85,7 @@ describe("a Durable Object that is killed, evicted or asleep", () => {
     }
   });
 
-  it("forgets tombstones, although it never runs for long", async (test) => {
+  it("a Durable Object agent garbage-collects KV tombstones across short runs", async (test) => {
     const { put, ask, killUntil } = await start(test);
     const index = async () => (await ask("/v1/kv/a/?recurse")).headers.get("X-Consul-Index");
     await put("/v1/kv/a/stays");
@@ -98,7 +98,7 @@ describe("a Durable Object that is killed, evicted or asleep", () => {
     assert.equal(await index(), before);
   });
 
-  it("is woken by one alarm after the other, without a request", async (test) => {
+  it("an evicted Durable Object agent expires a check and a session by alarms, without a request", async (test) => {
     const { put, ask, said } = await start(test);
     await put("/v1/session/create", { TTL: "500ms" });
     await put("/v1/agent/check/register", { Name: "beat", TTL: "500ms", Status: "passing" });
@@ -107,7 +107,7 @@ describe("a Durable Object that is killed, evicted or asleep", () => {
     await said(/Session TTL expired.*shutdown complete/s);
   });
 
-  it("stays awake for a blocking query", async (test) => {
+  it("a Durable Object agent stays awake during a blocking query", async (test) => {
     const { put, get } = await start(test);
     await put("/v1/kv/a", 1);
     const [{ ModifyIndex }] = await get("/v1/kv/a");
@@ -117,13 +117,13 @@ describe("a Durable Object that is killed, evicted or asleep", () => {
     assert.equal(await waiting, 2);
   });
 
-  it("ends a quiet stream after max_query_time, and sleeps", async (test) => {
+  it("a Durable Object agent ends an idle log stream after max_query_time and shuts down", async (test) => {
     const { ask, said } = await start(test, { max_query_time: "100ms" });
     await (await ask("/v1/agent/monitor")).text();
     await said(/shutdown complete/);
   });
 
-  it("stays awake for a stream", async (test) => {
+  it("a Durable Object agent stays awake while it streams its log", async (test) => {
     const { put, ask } = await start(test);
     const { body } = await ask("/v1/agent/monitor");
     await put("/v1/agent/check/register", { Name: "beat", TTL: "100ms" });

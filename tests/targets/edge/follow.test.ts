@@ -28,7 +28,7 @@ async function listen(test: TestContext, handle: Parameters<typeof createServer>
 }
 
 describe("a Durable Object that follows a cluster", () => {
-  it("equals it after kills, failovers and evictions, and tells its age while the cluster is away", async (test) => {
+  it("a Durable Object replica converges after kills and failovers and reports its staleness in an outage", async (test) => {
     await using cluster = await createCluster({ servers: 3, clients: 1 });
     const origin = cluster.clients[0] ?? assert.fail();
     const follow = { address: origin.url, kv_prefixes: ["app/"], services: ["web"] };
@@ -71,7 +71,7 @@ describe("a Durable Object that follows a cluster", () => {
     assert.equal((await edge.ask("/v1/kv/app/0", { method: "PUT" })).status, 403);
   });
 
-  it("sends its token to no other address", async (test) => {
+  it("a Durable Object replica does not follow a redirect with its token", async (test) => {
     const paths = new Set<string>();
     const address = await listen(test, (request, response) => {
       paths.add(String(request.url).replace(/\?.*/, ""));
@@ -83,8 +83,8 @@ describe("a Durable Object that follows a cluster", () => {
   });
 });
 
-describe("a lone Durable Object", () => {
-  it("runs an HTTP check by alarms, and counts its failures across sleep and eviction", async (test) => {
+describe("a standalone Durable Object", () => {
+  it("a Durable Object agent runs an HTTP check by alarms and counts its failures across sleep", async (test) => {
     let [status, runs] = [200, 0];
     const url = await listen(test, (_, response) => void response.writeHead(status).end(`run ${++runs}`));
     const edge = await deploy(test, worker);
@@ -106,7 +106,7 @@ describe("a lone Durable Object", () => {
     assert.equal((await edge.get("/v1/health/checks/web"))[0].Status, "critical");
   });
 
-  it("keeps a check's secrets from the other host of a redirect, and closes an endless body", async (test) => {
+  it("a Durable Object's HTTP check drops secret headers on redirect and closes an endless response", async (test) => {
     let names: readonly string[] = [];
     const other = await listen(test, (request, response) => {
       response.on("close", () => (names = Object.keys(request.headers))).write(new Uint8Array(4 * 1024 * 1024));
@@ -126,7 +126,7 @@ describe("a lone Durable Object", () => {
     );
   });
 
-  it("gives the web UI's files to everybody, and lets only its token sign in", async (test) => {
+  it("a Durable Object agent serves the web UI's files without a token but requires one for the API", async (test) => {
     const edge = await deploy(test, worker);
     const open = (path: string) => edge.ask(path, { headers: {}, redirect: "manual" });
     const page = await (await open("/ui/")).text();

@@ -29,8 +29,8 @@ const worker = await bundleWorker(`import { Consul as Original } from "proconsul
     }
   }`);
 
-describe("a Durable Object in hardship", () => {
-  it("refuses writes while its storage is full, and takes them again afterwards", async (test) => {
+describe("a Durable Object with full storage, aborted requests or a large state", () => {
+  it("a Durable Object agent rejects writes while its storage is full and recovers afterwards", async (test) => {
     const { put, get, ask } = await deploy(test, worker);
     const write = async () => (await ask("/v1/kv/b", { method: "PUT" })).status;
     await put("/v1/kv/a", 1);
@@ -41,7 +41,7 @@ describe("a Durable Object in hardship", () => {
     assert.equal(await get("/v1/kv/a?raw"), 1);
   });
 
-  it("ends a session whose deadline it could not store", async (test) => {
+  it("a Durable Object agent leaves no session behind if it could not store the session's deadline", async (test) => {
     const { get, ask } = await deploy(test, worker, { CONSUL_LOCAL_CONFIG: { session_ttl_min: "1ms" } });
     await get("/v1/session/list");
     await get("/full/alarms");
@@ -53,14 +53,14 @@ describe("a Durable Object in hardship", () => {
     );
   });
 
-  it("keeps its agent when a client gives up", async (test) => {
+  it("a Durable Object agent does not restart when a client aborts a request", async (test) => {
     const { put, get, ask } = await deploy(test, worker);
     await put("/v1/event/fire/only-in-memory");
     await ask("/impatient/v1/kv/a?index=1000&wait=1s");
     assert.equal((await get("/v1/event/list")).length, 1);
   });
 
-  it("wakes with many large values", async (test) => {
+  it("a Durable Object agent restarts with 20 MB of KV data intact", async (test) => {
     const { put, get, killAndRestart } = await deploy(test, worker);
     const value = "v".repeat(500_000);
     const timed = async (times: number, act: (at: number) => Promise<unknown>): Promise<string> => {

@@ -30,7 +30,7 @@ it("the web UI of a Durable Object signs in with its token, and shows its keys",
   await page.getByText("greeting").first().waitFor();
 });
 
-it("an agent in a page follows a cluster", needsChromium, async () => {
+it("an agent in a browser page replicates a cluster's keys with the `follow` setting", needsChromium, async () => {
   await using origin = await createAgent();
   const library = await bundleForWeb("dist/web.mjs");
   const profile = await newProfile({});

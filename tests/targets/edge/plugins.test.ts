@@ -19,7 +19,7 @@ const withPlugins = await bundleWorker(`
 const acl = { enabled: true, default_policy: "deny", tokens: { master: token, agent: token } };
 
 describe("a Durable Object without optional plugins", () => {
-  it("answers their paths with 501, and names the plugin", async (test) => {
+  it("a Durable Object agent returns 501 on the routes of a missing plugin and names the plugin", async (test) => {
     const { ask } = await deploy(test, plain);
     const paths = { acl: "/v1/acl/tokens", "prepared-queries": "/v1/query", connect: "/v1/connect/intentions" };
     for (const [plugin, path] of Object.entries(paths)) {
@@ -29,7 +29,7 @@ describe("a Durable Object without optional plugins", () => {
     }
   });
 
-  it("serves nothing if the configuration enables ACLs", async (test) => {
+  it("a Durable Object agent without the acl plugin returns 500 if ACLs are enabled", async (test) => {
     const { ask } = await deploy(test, plain, { CONSUL_LOCAL_CONFIG: { acl } });
     const response = await ask("/v1/kv/a", { method: "PUT" });
     assert.equal(response.status, 500);
@@ -38,7 +38,7 @@ describe("a Durable Object without optional plugins", () => {
 });
 
 describe("a Durable Object with aclPlugin and preparedQueriesPlugin", () => {
-  it("serves tokens and queries, also after an eviction", async (test) => {
+  it("a Durable Object agent with plugins serves ACL tokens and prepared queries after a restart", async (test) => {
     const { ask, get, put, killAndRestart } = await deploy(test, withPlugins, { CONSUL_LOCAL_CONFIG: { acl } });
     const create = async (query: object) => (await ask("/v1/query", { method: "POST", body: JSON.stringify(query) })).status;
     await put("/v1/catalog/register", { Node: "n", Address: "10.0.0.1", Service: { Service: "web", Port: 80 } });
@@ -57,7 +57,7 @@ describe("a Durable Object with aclPlugin and preparedQueriesPlugin", () => {
     assert.equal((await ask("/v1/kv/a", { headers: { "X-Consul-Token": SecretID } })).status, 403);
   });
 
-  it("has no code of the other plugins in its bundle", async () => {
+  it("aclPlugin and preparedQueriesPlugin add less than 130 kB to the Durable Object bundle", async () => {
     const sizeOf = async (bundle: string): Promise<number> => {
       const { code } = await transform(bundle, { minify: true, format: "esm" });
       console.log(`MEASURED: minified Durable Object: ${code.length} bytes, ${gzipSync(code).length} gzipped`);

@@ -35,8 +35,9 @@ export function runWebContracts(name: string, openCells: OpenCells): Promise<rea
   compressionContract(name, runtime.compression!);
   cellsContract(name, () => openCells("contracts"));
   for (const [port, reason] of Object.entries(gaps))
-    it(`gap: no ${port}, because ${reason}`, () => assert.ok(!(port in runtime)));
-  it("gap: the host has no files", () => assert.rejects(runtime.host.readFile("a"), { code: "not-supported" }));
+    it(`the web runtime has no ${port} port, because ${reason}`, () => assert.ok(!(port in runtime)));
+  it("host.readFile in the web runtime rejects with not-supported", () =>
+    assert.rejects(runtime.host.readFile("a"), { code: "not-supported" }));
   return runCollected();
 }
 
@@ -49,7 +50,7 @@ function cellsContract(name: string, openCells: () => ReturnType<OpenCells>): vo
   };
   storageContract(name, async () => ({ open, survives: true, dispose: () => remove("") }));
 
-  it("a cell may be larger than a row of the database, and shrink again", async () => {
+  it("web storage stores a value larger than a database row and overwrites it with a small one", async () => {
     const cells = await openCells();
     for (const length of [5_000_000, 3]) {
       await cells.change(new Map([["large", pattern(length)]]));
@@ -58,7 +59,7 @@ function cellsContract(name: string, openCells: () => ReturnType<OpenCells>): vo
     await cells.close();
   });
 
-  it("a lost entry and a lost piece of a snapshot are noticed", async () => {
+  it("web storage reports a missing log entry or snapshot chunk as corruption", async () => {
     const before = await open();
     await before.raft.write({ entries: [entry(1, 1), entry(2, 1), entry(3, 1)] });
     const meta = await before.snapshots.save(
@@ -73,7 +74,7 @@ function cellsContract(name: string, openCells: () => ReturnType<OpenCells>): vo
     await after.close();
   });
 
-  it("data of a newer format are refused", async () => {
+  it("web storage rejects data in a newer format", async () => {
     const cells = await openCells();
     await cells.change(new Map([["format/proconsul.version", utf8("data format 999 by Proconsul 9.0.0\n").slice()]]));
     await assert.rejects(openCellStorage(cells, name), /Install 9.0.0 or later/);

@@ -16,7 +16,7 @@ const stepDownLines: Readonly<Record<StepDownReason, readonly [level: "info" | "
   "no-majority": ["warn", "failed to contact quorum of nodes, stepping down"],
   "disk-hangs": ["warn", "a write to the disk has not finished in time, stepping down"],
   "write-failed": ["warn", "a write to the disk has failed, stepping down"],
-  "no-voter": ["info", "this server has no vote any more, stepping down"],
+  "no-voter": ["info", "this server is no longer a voter, stepping down"],
 };
 
 export class ElectionLog {

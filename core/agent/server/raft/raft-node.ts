@@ -288,7 +288,7 @@ export class RaftNode {
   async handOver(): Promise<void> {
     if (!this.isLeader() || this.#successors().length === 0) return;
     if (await this.#letLead(undefined)) return;
-    this.#options.logger.log("warn", "no other server took over from the leader, which goes all the same");
+    this.#options.logger.log("warn", "failed to transfer leadership before leaving the cluster; leaving anyway");
   }
 
   /**
@@ -298,11 +298,11 @@ export class RaftNode {
   async transferLeadership(to: NodeId | undefined): Promise<void> {
     const others = this.#successors();
     const refuse = (why: string): AgentError => rejected(`Cannot transfer the leadership: ${why}`);
-    if (to === this.#options.nodeId) throw refuse("that server leads already");
+    if (to === this.#options.nodeId) throw refuse("that server is already the leader");
     if (to !== undefined && this.#isReadReplica(to)) throw refuse("that server is a read replica");
     if (to !== undefined && this.#isUnfitToLead(to)) throw refuse("that server is leaving");
-    if (others.length === 0) throw refuse("no other server has a vote");
-    if (to !== undefined && !others.some(({ id }) => id === to)) throw refuse(`no server with the ID "${to}" has a vote`);
+    if (others.length === 0) throw refuse("no other server is a voter");
+    if (to !== undefined && !others.some(({ id }) => id === to)) throw refuse(`no server with the ID "${to}" is a voter`);
     if (!(await this.#letLead(to)))
       throw new AgentError("timeout", { message: "Cannot transfer the leadership: no other server took over in time" });
   }
@@ -476,7 +476,7 @@ export class RaftNode {
       throw new AgentError("config-invalid", {
         message: `The data directory belongs to another server: its Raft configuration is ${described} and this one is ${nodeId}. Restore the file node-id, or start with an empty data directory`,
       });
-    this.#logger.log("warn", "this server is not in its own configuration", { servers: described });
+    this.#logger.log("warn", "this server is not in its own Raft configuration", { servers: described });
   }
 
   #onLeader(event: LeaderEvent, log: ElectionLog, events: RaftNodeEvents): void {

@@ -30,11 +30,11 @@ export const recoveredName = "raft/recovered";
 const conflictName = "raft/conflict";
 
 const peersInfo = `
-Who the servers of the cluster are is kept in their log and needs no file.
+The Raft peer configuration is stored in the Raft log, so no peers file is normally needed.
 
-A file peers.json in this directory is for the time after an outage: when so many servers are lost for good that the
-rest is no majority, nobody can be elected and nobody can take the lost ones out. Stop all servers that are left, write
-the same peers.json into this directory on each of them, with all who are to go on, and start them again:
+A file peers.json in this directory is for outage recovery: when so many servers are permanently lost that there
+is no quorum, no leader can be elected and the lost servers cannot be removed. Stop all remaining servers, write
+the same peers.json into this directory on each of them, listing all remaining servers, and start them again:
 
 [
   {
@@ -58,7 +58,7 @@ the servers still have the addresses that the cluster knew:
   "10.1.0.2:8300"
 ]
 
-The file is removed once it was taken. A peers.json that is here before this file is, at the very first start, is removed
+The file is removed once it is applied. A peers.json that exists before this file does, at the very first start, is removed
 without being read.
 `;
 
@@ -110,7 +110,7 @@ export async function recover(options: RecoveryOptions, held: StoredState): Prom
 export async function recordConflict({ files, logger }: RecoveryOptions, error: unknown): Promise<void> {
   if (!hasErrorCode(error, "log-conflict")) return;
   await files.put(conflictName, utf8(`${messageOf(error)}\n`)).catch((cause: unknown) => {
-    logger.log("error", "failed to record the conflict; copy the data directory before this server restarts", {
+    logger.log("error", "failed to record the Raft log conflict; copy the data directory before this server restarts", {
       error: messageOf(cause),
     });
   });
@@ -122,7 +122,7 @@ async function keptRecovery(files: FileStore, held: StoredState): Promise<Recove
   const recovered = decodeRecovered(bytes);
   if (recovered === undefined) {
     throw new AgentError("storage-failed", {
-      message: `Cannot resume: the file ${recoveredName} in the data directory cannot be read, and it says who the servers are. Write a new peers.json and remove it`,
+      message: `Cannot resume: the file ${recoveredName} in the data directory holds the Raft configuration, but cannot be read. Remove it, and write a new peers.json`,
     });
   }
   if (!isOutdated(recovered, held)) return recovered;

@@ -53,21 +53,21 @@ function busyServer(clock = createClock()) {
 }
 
 describe("requests that arrive in one turn", () => {
-  it("are all handled before their answers are sent", async () => {
+  it("HttpConnection handles all requests of one event loop turn before it sends their responses", async () => {
     const { events, arrive } = busyServer();
     for (const target of ["/a", "/b"]) arrive(get(target));
     await new Promise((resolve) => setImmediate(resolve));
     assert.deepEqual(events, ["asked /a", "asked /b", "sent /a", "sent /b"]);
   });
 
-  it("keep their order on a connection", async () => {
+  it("HttpConnection keeps batched requests of one connection in order", async () => {
     const { events, arrive } = busyServer();
     await arrive(get("/a") + get("/b", last)).finished;
     assert.deepEqual(events, ["asked /a", "sent /a", "asked /b", "sent /b"]);
   });
 
   for (const side of ["client", "server"]) {
-    it(`are answered although the ${side} closes in the same turn`, async () => {
+    it(`HttpConnection responds to a batched request although the ${side} closes in the same event loop turn`, async () => {
       const { events, arrive } = busyServer();
       const { socket, connection, finished } = arrive(get("/a"));
       if (side === "client") socket.emit("end");
@@ -79,7 +79,7 @@ describe("requests that arrive in one turn", () => {
 });
 
 describe("blocking requests whose clients leave at the same time", () => {
-  it("are cancelled in turns, between which other work runs", async () => {
+  it("HttpConnection yields to other work while cancelling the blocking requests of disconnected clients", async () => {
     let now = 0;
     const { events, arrive } = busyServer({ ...createClock(), monotonic: () => (now += turnMax) });
     const clients = [arrive(get("/blocking")), arrive(get("/blocking"))];

@@ -12,7 +12,7 @@ function accepted(text: string): RequestHead {
 }
 
 describe("request heads", () => {
-  it("a head gives method, target, length of head and body, and whether to close", () => {
+  it("readHead parses the method, target, lengths and Connection: close of an HTTP request", () => {
     assert.deepEqual(read("PUT /v1/kv/a?x HTTP/1.1\r\nHost: x\r\nContent-Length: 3\r\nConnection: close\r\n\r\nabc"), {
       method: "PUT",
       target: "/v1/kv/a?x",
@@ -26,7 +26,7 @@ describe("request heads", () => {
     });
   });
 
-  it("whatever two parsers could read differently is refused", () => {
+  it("readHead rejects ambiguous HTTP requests that could allow request smuggling", () => {
     const odd = [
       "GET  / HTTP/1.1\r\nHost: x",
       "GET / HTTP/1.1\nHost: x",
@@ -50,7 +50,7 @@ describe("request heads", () => {
     for (const head of odd) assert.ok(Object.hasOwn(Object(read(`${head}\r\n\r\n`)), "reason"), JSON.stringify(head));
   });
 
-  it("any bytes are answered, never thrown at, and the length never exceeds them", () => {
+  it("readHead never throws on random bytes and never consumes more than its input", () => {
     const tokens = [
       "GET",
       "PUT",
@@ -85,7 +85,7 @@ describe("request heads", () => {
   });
 
   for (const lineEnd of ["\r\n", "\n"])
-    it(`a header is found by its whole name, the first of several, in lines that end with ${JSON.stringify(lineEnd)}`, () => {
+    it(`headerIn finds the first header by its whole name in lines ending with ${JSON.stringify(lineEnd)}`, () => {
       const request = ["GET / HTTP/1.1", "Host: a", "X-Token-Extra: 1", "x-TOKEN:\t 2 ", "X-Token: 3", "", ""];
       const { lines } = accepted(request.join(lineEnd));
       assert.equal(headerIn(lines, "x-token"), "2");

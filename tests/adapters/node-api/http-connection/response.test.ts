@@ -12,23 +12,23 @@ function written(response: DirectResponse, options = plain): string {
     .replace(/Date: [^\r]*\r\n/, "");
 }
 
-describe("an answer on the wire", () => {
+describe("HTTP response encoding", () => {
   const headers = ["X-Consul-Index", "7"];
   const body = utf8("hello");
 
-  it("has its headers, its length and its body", () => {
+  it("HTTP encodeResponse writes the status line, headers, Content-Length and body", () => {
     assert.equal(
       written({ status: 200, headers, body }),
       "HTTP/1.1 200 OK\r\nX-Consul-Index: 7\r\nContent-Length: 5\r\n\r\nhello",
     );
   });
 
-  it("says that the connection closes, and has no body for HEAD", () => {
+  it("HTTP encodeResponse adds Connection: close when closing, and omits the body for HEAD", () => {
     assert.match(written({ status: 200, headers, body }, { ...plain, close: true }), /Connection: close\r\n\r\nhello$/);
     assert.match(written({ status: 200, headers, body }, { ...plain, head: true }), /Content-Length: 5\r\n\r\n$/);
   });
 
-  it("shares a long body instead of copying it", () => {
+  it("HTTP encodeResponse does not copy a long body", () => {
     const long = new Uint8Array(2049);
     const pieces = encodeResponse({ status: 200, headers, body: long }, plain);
     assert.equal(pieces.length, 2);

@@ -9,7 +9,7 @@ function resolverOf({ clock, catalog }: Rig, downPolicy: AclConfig["downPolicy"]
   return new CatalogResolver({ clock, catalog, crypto, config, store });
 }
 
-describe("a server's resolver", () => {
+describe("CatalogResolver", () => {
   for (const [downPolicy, hasCaughtUp, secret, outcome] of [
     ["extend-cache", true, "t", /^acl$/],
     ["extend-cache", true, "unknown", /ACL not found/],
@@ -17,7 +17,7 @@ describe("a server's resolver", () => {
     ["deny", true, "t", /cannot check/],
     ["allow", false, "t", /^agent$/],
   ] as const) {
-    it(`without a leader: ${downPolicy}, caught up: ${hasCaughtUp}, token: ${secret}`, async () => {
+    it(`CatalogResolver applies ${downPolicy} without a leader (caught up: ${hasCaughtUp}, token: ${secret})`, async () => {
       const rig = new Rig();
       rig.grant("t", 'acl = "read"');
       const resolver = resolverOf(rig, downPolicy, {
@@ -32,7 +32,7 @@ describe("a server's resolver", () => {
     });
   }
 
-  it("catches up before it calls the token of a stale read unknown", async () => {
+  it("CatalogResolver catches up with the leader before it rejects a stale read's token as unknown", async () => {
     const rig = new Rig();
     const resolver = resolverOf(rig, "deny", {
       isFresh: (consistency) => consistency === "stale",

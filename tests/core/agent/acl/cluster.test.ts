@@ -61,8 +61,8 @@ async function answersDnsByCurrentToken({ api, dns }: ClusterMember, leader: Clu
   await assert.rejects(lookUp(), { code: "ENOTFOUND" });
 }
 
-describe("in a cluster that denies by default", () => {
-  it("leader, followers and client give each request the permissions of its own token", async () => {
+describe("a cluster with default_policy deny", () => {
+  it("leader, followers and client enforce each request's own ACL token over HTTP, DNS and RPC", async () => {
     await using cluster = await createCluster({ clients: 1, config: { ...aclConfig, dns_config: { allow_stale: false } } });
     const leader = await cluster.leader();
     const client = cluster.clients[0] as ClusterMember;

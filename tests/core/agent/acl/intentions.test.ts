@@ -45,14 +45,14 @@ describe("intentions", () => {
     { kind: "configEntryPut", entry: { Kind: "service-intentions", Name: name, Sources: [{ Name: "web", Action: "allow" }] } },
   ];
 
-  it("of db cannot be changed or matched under the name DB by a token that is denied db", async () => {
+  it("a token that is denied db cannot write or match its intentions under the name DB", async () => {
     const rig = filled();
     for (const command of [...byNames("db"), ...byNames("DB")])
       await assert.rejects(rig.aclStore.write(command, { token: "others" }), /Permission denied/);
     await assert.rejects(rig.read("others", matchOf("DB")), /Permission denied/);
   });
 
-  it("to db and to DB form one entry", () => {
+  it("intentions to db and to DB form one service-intentions entry", () => {
     const rig = filled();
     rig.apply(putIntention("c", "api => DB"));
     const { answer } = rig.catalog.evaluate<"configEntries">({ kind: "configEntries", entryKinds: ["service-intentions"] });
@@ -62,7 +62,7 @@ describe("intentions", () => {
   });
 
   for (const action of ["allow", "deny"] as const)
-    it(`to DB that ${action} decide for db`, () => {
+    it(`an intention to DB with action ${action} also applies to db`, () => {
       const rig = new Rig();
       const put = putIntention("a", "* => DB");
       rig.apply({ ...put, intention: { ...put.intention, action } });
@@ -75,7 +75,7 @@ describe("intentions", () => {
       assert.equal(decidingFor(ends, matched)?.action, action);
     });
 
-  it("wake the readers of db with a denial for DB", async () => {
+  it("a blocking intention match for db returns when a deny intention to DB is added", async () => {
     const rig = filled();
     rig.grant("db", "service:db:write");
     const { index } = (await rig.read("db", matchOf("db"))).meta;
@@ -86,7 +86,7 @@ describe("intentions", () => {
     assert.ok((await waiting).meta.index > index);
   });
 
-  it("are matched only with a permission to every name, and form entries only with one to the destination", async () => {
+  it("intention matches and service-intentions entries require intention:read on each destination", async () => {
     const rig = filled();
     await assert.rejects(rig.read("web", matchOf("web", "db")), /'intention:read' on "db"/);
     const found = await rig.aclStore.read<"configEntries">(
@@ -97,7 +97,7 @@ describe("intentions", () => {
   });
 
   for (const query of [matchOf("web"), { kind: "intentions" } as const])
-    it(`${query.kind}: a reader with few permissions sleeps through other changes, and wakes at a removal`, async () => {
+    it(`an ACL-filtered blocking ${query.kind} query ignores hidden changes and returns on a deletion`, async () => {
       const rig = filled();
       const { index } = (await rig.read("web", query)).meta;
       const waiting = rig.read("web", query, index);
@@ -109,7 +109,7 @@ describe("intentions", () => {
       assert.equal((await rig.peer().read("web", query)).meta.index, rig.catalog.lastIndex);
     });
 
-  it("of one destination are limited, and read in turns", async () => {
+  it("intentions per destination are limited, and incremental reads return them all", async () => {
     const rig = filled();
     for (let at = 1; at < intentionsPerDestinationMax; at++)
       assert.equal(rig.apply(putIntention(`i${at}`, `s${at} => web`))?.kind, "stored");
@@ -120,7 +120,7 @@ describe("intentions", () => {
     }
   });
 
-  it("cross the wire unchanged, so that a secondary copies each only once", () => {
+  it("encodeIntention and decodeIntention round-trip every field", () => {
     const permissions = [{ Action: "allow", HTTP: { Header: [{ Name: "a", Present: true }] } }];
     const sent = {
       ...row("a", "deny"),
@@ -132,7 +132,7 @@ describe("intentions", () => {
     assert.ok(deepEqual(decodeIntention(new Fields(decode(encode(encodeIntention(sent))))), sent));
   });
 
-  it("are copied with new denials first, and old denials last", () => {
+  it("intention replication writes new deny intentions first and deletes old ones last", () => {
     const commands = copiedIntentions.commandsFor({
       changed: [row("2", "allow"), row("1", "deny")],
       gone: [row("4", "deny"), row("3", "allow")],

@@ -29,12 +29,16 @@ async function compiling() {
   return { rig, outcome };
 }
 
-describe("long rules", () => {
+describe("long ACL policies", () => {
   for (const [name, meanwhile, expected] of [
-    ["are compiled while other tokens are served", () => {}, /allowed: true/],
-    ["give nothing if they are replaced meanwhile", (rig: Rig) => rig.grant("long", `${long} key:k999:deny`), /allowed: false/],
+    ["CatalogResolver serves other tokens while it compiles a long policy", () => {}, /allowed: true/],
     [
-      "give nothing if the token is deleted meanwhile",
+      "CatalogResolver uses the new rules when a long policy is replaced during compilation",
+      (rig: Rig) => rig.grant("long", `${long} key:k999:deny`),
+      /allowed: false/,
+    ],
+    [
+      "CatalogResolver rejects a token that is deleted while its long policy compiles",
       (rig: Rig) => rig.apply({ kind: "aclDelete", table: "tokens", id: "id-long" }),
       /ACL not found/,
     ],
@@ -47,13 +51,13 @@ describe("long rules", () => {
     });
   }
 
-  it("pause the parser, whatever their shape", () => {
+  it("parseRules yields repeatedly within long blocks, lists, labels and JSON", () => {
     const many = (part: string) => part.repeat(5000);
     for (const text of [`a { ${many("b = 1 ")} }`, `a = [${many("1,")}]`, `${many("a ")} {}`, `{"a": [${many("1,")}]}`])
       assert.ok([...parseRules(text)].length > 10, text.slice(0, 20));
   });
 
-  it("are refused beyond the limit for one token", async () => {
+  it("a token is rejected when its policies together exceed tokenCharactersMax", async () => {
     const rig = new Rig();
     const ids = Array.from({ length: tokenCharactersMax / policyCharactersMax + 1 }, (_, at) => `p${at}`);
     rig.apply(...ids.map((id) => putPolicy(id, { rules: " ".repeat(policyCharactersMax) })));

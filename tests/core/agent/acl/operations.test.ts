@@ -33,7 +33,7 @@ async function builtMethods(): Promise<readonly string[]> {
   return [...[...(await servedCatalog()).handlers.keys()].filter((method) => !leftOut.has(method)), ...further];
 }
 
-describe("a server whose default token may do everything", () => {
+describe("a server with a management token as its default token", () => {
   const rpc = new RpcClient(ports);
   let server: AgentHandle;
   let client: AgentHandle;
@@ -48,7 +48,7 @@ describe("a server whose default token may do everything", () => {
   });
   after(() => Promise.all([rpc.close(), client.stop(), server.stop()]));
 
-  it("states the needs of each method, and serves an unknown token on the open ones alone", async () => {
+  it("every RPC method declares its ACL requirement, and only open ones accept an unknown token", async () => {
     const served: string[] = [];
     const ofPlugins = new Map(server.extensions(rpcMethods).map(({ name, needs }) => [name, needs]));
     const stated = (method: string) => ofPlugins.get(method) ?? needsOf(method);
@@ -81,7 +81,7 @@ describe("a server whose default token may do everything", () => {
     assert.ok(served.includes("Status.Leader"));
   });
 
-  it("lends that token to no caller of its port", async () => {
+  it("a server does not apply its default token to incoming operator or snapshot RPCs", async () => {
     for (const method of (await builtMethods()).filter((name) => name.startsWith("Operator.") || further.includes(name)))
       await assert.rejects(rpc.call(port(), method, { Datacenter: "dc1" }), /anonymous token lacks/, method);
     const connect = () => ports.streams.connect(port(), { timeout: waitLimit });
@@ -90,7 +90,7 @@ describe("a server whose default token may do everything", () => {
     await assert.rejects(pushSnapshot(await connect(), request, new Uint8Array(9)), denied);
   });
 
-  it("fires no event whose payload has another name than the allowed one", async () => {
+  it("Internal.EventFire rejects a payload whose event name differs from the authorized name", async () => {
     const Token = await tokenWith(server.fetch, 'event "deploy" { policy = "write" }');
     const event = await server.api.events.fire({
       name: "a",
@@ -110,7 +110,7 @@ describe("a server whose default token may do everything", () => {
     await assert.rejects(fire("_rexec"), /another name/);
   });
 
-  it("lends it to no repair, and sends it with its own", async () => {
+  it("a server uses its default token for outgoing repair requests but not for incoming ones", async () => {
     await assert.rejects(client.on("server").setMaintenance(true), /anonymous token lacks permission 'node:write'/);
     const token = await tokenWith(server.fetch, 'node "server" { policy = "write" }');
     await client.on("server", { token }).setMaintenance(true);
@@ -121,7 +121,7 @@ describe("a server whose default token may do everything", () => {
 });
 
 describe("a follower", () => {
-  it("passes an operator's token to the leader", async () => {
+  it("a follower forwards the token of an operator request to the leader", async () => {
     const cluster = await createCluster({ servers: 2, config: aclConfig });
     try {
       const leader = await cluster.leader();
@@ -136,7 +136,7 @@ describe("a follower", () => {
 });
 
 describe("an operator's request for another datacenter", () => {
-  it("takes a global token along, and leaves a local one behind (CVE-2020-13170)", async () => {
+  it("cross-datacenter operator requests forward a global token but not a local one (CVE-2020-13170)", async () => {
     // Each datacenter is its own primary, so the other one would not find a secret that leaked.
     const start = (datacenter: string) => createAgent({ config: { ...aclConfig, encrypt, datacenter, node_name: "s" } });
     const [here, there] = await Promise.all([start("dc1"), start("dc2")]);

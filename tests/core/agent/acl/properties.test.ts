@@ -129,8 +129,8 @@ const anyPast = fc.array(anyCommand, { minLength: 15, maxLength: 40 });
 /** The answers of these show every visible row that they look at. */
 const plain = queries.filter((query) => !/changes|txnRead|kvKeys|"services"|tags|filter|nodeMeta/.test(JSON.stringify(query)));
 
-describe("for random permissions and catalogs, the ACL layer", () => {
-  it("answers with the unguarded answer, filtered row by row", async () => {
+describe("AclStore with random permissions and catalogs", () => {
+  it("AclStore reads equal the unfiltered result with each unreadable row removed", async () => {
     await fc.assert(
       fc.asyncProperty(anyRights, anyPast, async (rights, past) => {
         const rig = rigWith(rights);
@@ -151,7 +151,7 @@ describe("for random permissions and catalogs, the ACL layer", () => {
     );
   });
 
-  it("wakes a reader, and moves its index, exactly when its answer changes", async () => {
+  it("AclStore wakes a blocking query and changes its index exactly when the filtered result changes", async () => {
     await fc.assert(
       fc.asyncProperty(anyRights, anyPast, anyCommand, async (given, past, next) => {
         const rig = rigWith(narrowed(given));
@@ -173,7 +173,7 @@ describe("for random permissions and catalogs, the ACL layer", () => {
     );
   });
 
-  it("gives first answers an index that rises with every visible change, and with no hidden one", async () => {
+  it("AclStore's index for an uncached read rises with every visible change and with no hidden one", async () => {
     const lists: Query[] = [
       ...queries.filter(({ kind }) => !/changes|txnRead|coordinates/.test(kind)),
       { kind: "checksInState", state: "passing" },
@@ -205,7 +205,7 @@ describe("for random permissions and catalogs, the ACL layer", () => {
     );
   });
 
-  it("lets a command write only rows that the token may write, whatever overtakes it", async () => {
+  it("AclStore writes change only rows the token may write, even when other commands commit first", async () => {
     await fc.assert(
       fc.asyncProperty(anyRights, anyPast, anyPast, async (rights, past, tried) => {
         const rig = rigWith(rights);
@@ -233,8 +233,8 @@ describe("for random permissions and catalogs, the ACL layer", () => {
   });
 });
 
-describe("a long answer", () => {
-  it("is filtered like a short one, and looks like one if all is hidden", async () => {
+describe("AclStore with large results", () => {
+  it("AclStore filters large results like small ones, and treats a fully hidden one as small", async () => {
     const levels = { "key_prefix:app/1/n00": "read", "node_prefix:n000": "read", "node:n1": "read", "service:web": "read" };
     const rights = { defaultPolicy: "deny", levels } as const;
     const rig = rigWith(rights);

@@ -8,7 +8,7 @@ import { createAgent } from "../../../support/embedded.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { checkFields, registration, serviceFields } from "../../../support/registration.ts";
 
-describe("a registration right behind another write to its node", () => {
+describe("ACL checks of a registration that races with another write", () => {
   let agent: AgentHandle;
   before(async () => {
     agent = await createAgent({ config: aclConfig });
@@ -25,7 +25,7 @@ describe("a registration right behind another write to its node", () => {
     return answer;
   }
 
-  it("does not remove a foreign node by taking its ID", async () => {
+  it("a registration racing with its node's removal cannot delete another node by taking its ID", async () => {
     const id = "10de0000-0000-0000-0000-000000000000";
     const token = await tokenWith(agent.fetch, 'node "own" { policy = "write" }');
     await write(registration("foreign", { id }));
@@ -38,10 +38,25 @@ describe("a registration right behind another write to its node", () => {
   const web = { service: serviceFields("web") };
   const db = { service: serviceFields("db", { id: "web" }) };
   const races: readonly (readonly [title: string, ahead: (node: string) => Command, outcome: RegExp, left: string])[] = [
-    ["does not bring the node back for a service's token", removal, /node:write/, ""],
-    ["does not replace a foreign service", (node) => registration(node, db), /service:write/, "db"],
-    ["does not undo a change of the node", (node) => registration(node, { nodeMeta: { rack: "new" } }), /done/, "new web"],
-    ["is decided again, and succeeds if it is still allowed", (node) => registration(node, web), /done/, "web"],
+    ["a registration with only service:write cannot recreate a concurrently removed node", removal, /node:write/, ""],
+    [
+      "a registration cannot replace a concurrently registered service that its token may not write",
+      (node) => registration(node, db),
+      /service:write/,
+      "db",
+    ],
+    [
+      "a registration with only service:write does not undo a concurrent change of node metadata",
+      (node) => registration(node, { nodeMeta: { rack: "new" } }),
+      /done/,
+      "new web",
+    ],
+    [
+      "a registration succeeds after a concurrent write if its token still permits it",
+      (node) => registration(node, web),
+      /done/,
+      "web",
+    ],
   ];
   for (const [at, [title, ahead, outcome, left]] of races.entries()) {
     it(title, async () => {
@@ -68,13 +83,13 @@ describe("a registration right behind another write to its node", () => {
     ["service", registration("own-3", db), registration("own-3", web)],
     ["check", registration("own-4", withCheck("db")), registration("own-4", withCheck("web"))],
   ] as const) {
-    it(`is denied for a foreign ${foreign}, although the caller may write all that it names`, async () => {
+    it(`a registration is denied if it displaces a concurrently written ${foreign} it may not write`, async () => {
       const token = await tokenWith(agent.fetch, 'node_prefix "own" { policy = "write" } service "web" { policy = "write" }');
       await Promise.all([write(ahead), assert.rejects(write(own, token), /Permission denied/)]);
     });
   }
 
-  it("is denied for a foreign service before its size is judged", async () => {
+  it("an oversized registration that replaces a protected service fails on ACLs before the size check", async () => {
     const token = await tokenWith(agent.fetch, 'node "own-5" { policy = "write" } service "web" { policy = "write" }');
     const checks = Array.from({ length: checksPerEntryMax + 1 }, (_, at) => checkFields(`c${at}`));
     const outcome = () => write(registration("own-5", { ...web, checks }), token).then(JSON.stringify, String);
@@ -83,7 +98,7 @@ describe("a registration right behind another write to its node", () => {
     assert.match(await outcome(), /Permission denied/);
   });
 
-  it("does not bring the node back for a caller without permissions", async () => {
+  it("an anonymous registration with SkipNodeUpdate cannot recreate a concurrently removed node", async () => {
     await write(registration("old"));
     await Promise.allSettled([write(removal("old")), write(registration("old", { skipNodeUpdate: true }), "")]);
     assert.equal(await infoOf("old"), undefined);

@@ -21,7 +21,7 @@ function filled(): Rig {
 }
 
 describe("prepared queries, config entries and intentions", () => {
-  it("outlast a snapshot", () => {
+  it("prepared queries, config entries and intentions survive a snapshot and restore", () => {
     const [{ catalog }, restored] = [filled(), new Catalog()];
     const restoring = restored.restore();
     for (const bytes of catalog.snapshot()) restoring.push(bytes);
@@ -30,7 +30,7 @@ describe("prepared queries, config entries and intentions", () => {
       assert.deepEqual(restored.evaluate<typeof query.kind>(query), catalog.evaluate<typeof query.kind>(query));
   });
 
-  it("are shown by the reader's permissions, and without captured tokens", async () => {
+  it("AclStore filters prepared queries, config entries and intentions, and redacts captured tokens", async () => {
     const { aclStore } = filled();
     const queries = await aclStore.read<"preparedQueries">({ kind: "preparedQueries" }, as("t"));
     assert.equal(queries.answer.map(({ id, token }) => `${id} ${token}`).join(), "q <hidden>");
@@ -43,7 +43,7 @@ describe("prepared queries, config entries and intentions", () => {
     assert.equal((await aclStore.read<"intentions">({ kind: "intentions" }, as("t"))).answer.map(({ id }) => id).join(), "a");
   });
 
-  it("are denied with the reader's own accessor and the permission, but without the hidden name", async () => {
+  it("a denied prepared query or intention read reports the accessor and permission, not the hidden name", async () => {
     const rig = filled();
     const render = (answer: unknown) => ({ answer: unlessHidden(answer) });
     for (const [query, resource] of [
@@ -59,7 +59,7 @@ describe("prepared queries, config entries and intentions", () => {
       }
   });
 
-  it("are written only with permissions to all that they replace or name", async () => {
+  it("prepared query, config entry and intention writes need permission on all they replace or reference", async () => {
     const { aclStore } = filled();
     const denied: readonly Command[] = [
       putDefaults("DB"),
@@ -74,14 +74,14 @@ describe("prepared queries, config entries and intentions", () => {
 });
 
 describe("a secondary datacenter", () => {
-  it("passes an entry to the primary one, without a local token", async () => {
+  it("a secondary datacenter forwards a config entry write to the primary without its local token", async () => {
     const rig = new Rig({ primaryDatacenter: "dc0" });
     rig.grant("local", "service:web:write", { isLocal: true });
     await rig.aclStore.write(putDefaults("web"), as("local"));
     assert.deepEqual(rig.sent, [""]);
   });
 
-  it("copies only the difference, and nothing from a filtered list", async () => {
+  it("intention replication copies only the difference and rejects an ACL-filtered list", async () => {
     const [primary, secondary] = [filled(), filled()];
     primary.apply({ kind: "intentionDelete", id: "b" }, putIntention("c", "api => db"));
     const parts = {

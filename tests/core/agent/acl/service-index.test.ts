@@ -52,9 +52,9 @@ async function subscribed({ isStuck = false } = {}) {
   };
 }
 
-describe("the index of a service, for a token with a subscription that hides instances", () => {
+describe("Health.ServiceIndex with an ACL-filtered subscription", () => {
   for (const isStuck of [false, true])
-    it(`is that of its last visible change, without an evaluation, if the client reads ${isStuck ? "nothing" : "all"}`, async () => {
+    it(`Health.ServiceIndex gives a ${isStuck ? "stalled" : "reading"} subscriber its last visible index without a query`, async () => {
       const { rig, indexAfter } = await subscribed({ isStuck });
       const evaluations = rig.catalog.sharedEvaluations;
       assert.equal(await indexAfter(register("open", { port: 81 })), rig.catalog.lastIndex);
@@ -63,19 +63,19 @@ describe("the index of a service, for a token with a subscription that hides ins
       assert.equal(rig.catalog.sharedEvaluations, evaluations);
     });
 
-  it("stays when a hidden instance changes", async () => {
+  it("Health.ServiceIndex is unchanged when an instance hidden by ACLs changes", async () => {
     const { sent, indexAfter } = await subscribed();
     assert.deepEqual([await indexAfter(register("secret", { port: 81 }))], sent);
   });
 
-  it("does not reveal a hidden change that follows a visible one in the same batch", async () => {
+  it("Health.ServiceIndex does not reveal a hidden change that follows a visible one in the same batch", async () => {
     const { rig, sent, indexAfter } = await subscribed();
     const visible = rig.catalog.lastIndex + 1;
     assert.equal(await indexAfter(register("open", { port: 81 }), register("secret", { port: 81 })), visible);
     assert.equal(sent.at(-1), visible);
   });
 
-  it("comes from the catalog after a restore of which the subscription has not been told", async () => {
+  it("Health.ServiceIndex returns the catalog's index after a restore the subscription has not yet seen", async () => {
     const { rig, indexAfter } = await subscribed();
     const other = rig.peer();
     other.apply(register("open", { port: 81 }));
@@ -87,7 +87,7 @@ describe("the index of a service, for a token with a subscription that hides ins
 });
 
 describe("ResultsFilteredByACLs of a subscription", () => {
-  it("is set exactly while the service has a hidden instance, and its changes keep the index", async () => {
+  it("a subscription sets ResultsFilteredByACLs exactly while an instance is hidden, at an unchanged index", async () => {
     const { sent, sentAsFiltered, isFilteredAfter } = await subscribed();
     const removal = (node: string): Command => ({ kind: "deregister", node, serviceId: "web", checkId: "", now: 0 });
     assert.equal(await isFilteredAfter(register("another", {})), true);

@@ -62,7 +62,7 @@ for (const [size, instances] of [
   describe(`watchers of a ${size} list with different permissions`, () => {
     const lists: readonly Query[] = [{ kind: "services" }, health, { kind: "serviceInstances", service: "web" }];
     for (const query of lists)
-      it(`share one evaluation and one rendering of ${query.kind} for a change`, async () => {
+      it(`blocking ${query.kind} queries with different ACLs share one evaluation and encoding per change`, async () => {
         const watchers = new Watchers(instances);
         const { rig, tokens } = watchers;
         const { index } = await watchers.until(watchers.read("t0", query));
@@ -75,7 +75,7 @@ for (const [size, instances] of [
         assert.equal(watchers.renderings - before.renderings, 1);
       });
 
-    it("get only their own rows, and a hidden change neither wakes them nor moves their index", async () => {
+    it("blocking health queries with different ACLs see only their own rows and ignore hidden changes", async () => {
       const watchers = new Watchers(instances);
       const read = (token: string, minIndex = 0) => watchers.read(token, health, minIndex);
       const [wide, narrow] = await watchers.until(Promise.all([read("wide"), read("t0")]));
@@ -90,8 +90,8 @@ for (const [size, instances] of [
     });
   });
 
-describe("readers with different permissions do not share a rendering", () => {
-  it("of other rows under the same index", async () => {
+describe("encoded responses for tokens with different permissions", () => {
+  it("AclStore shares no encoded response between tokens that see different rows at the same index", async () => {
     const watchers = new Watchers(0);
     const set = (node: string) =>
       ({ on: "service", verb: "set", node, service: { ...serviceFields("web"), modifyIndex: 0 } }) as const;
@@ -102,7 +102,7 @@ describe("readers with different permissions do not share a rendering", () => {
     assert.ok(!first.text.includes("other") && !second.text.includes("open"));
   });
 
-  it("of the same rows if only one of them has seen a removal", async () => {
+  it("AclStore returns different indexes for the same rows when only one token could see a removal", async () => {
     const watchers = new Watchers(1);
     watchers.rig.apply(instance("gone", "web", "web"));
     watchers.rig.apply({ kind: "deregister", node: "gone", serviceId: "web", checkId: undefined, now: 0 });

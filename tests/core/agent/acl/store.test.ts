@@ -48,50 +48,175 @@ function rigWith(rules: string): Rig {
   return rig;
 }
 
-describe("the ACL layer decides about a command:", () => {
+describe("AclStore write authorization", () => {
   const team = "service:web:write";
   const tree = "key_prefix:a/:write key:a/1:read";
   const cases: readonly (readonly [title: string, rules: string, command: Command, refusal: RegExp | undefined])[] = [
-    ["a tree", "key_prefix:a/:write", deleteTree("a/"), undefined],
-    ["a tree with a protected key (CVE-2019-12291)", tree, deleteTree("a/"), /"a\/" and all keys/],
-    ["a tree above the rule (CVE-2019-12291)", "key_prefix:a/:write", deleteTree(""), /key:write/],
-    ["a tree by an exact rule (CVE-2019-12291)", "key:a/:write", deleteTree("a/"), /key:write/],
-    ["a tree in a transaction (CVE-2019-12291)", tree, txn(kvOp("set", "a/2"), kvOp("delete-tree", "a/")), /key:write/],
-    ["a proxy for a foreign service (CVE-2021-38698)", team, onN1("n1", { service: proxy }), /on "db"/],
-    ["such a proxy in a transaction (CVE-2021-38698)", team, txn(setService(proxy)), /on "db"/],
-    ["a proxy for one's own service", `${team} service:db:write`, txn(setService(proxy)), undefined],
-    ["a service on a known node", team, onN1("n1", { service: web }), undefined],
-    ["a service on a new node", team, onN1("n2", { service: web }), /node:write/],
-    ["a service in place of a hidden one", team, onN1("n1", { service: { ...web, id: "DB" } }), /'service:write'$/],
-    ["a check of a service of the same transaction", team, txn(setService(web), checkOp("set", "c")), undefined],
-    ["a check in place of the node's", team, txn(setService(web), checkOp("set", "SERFHEALTH")), /node:write/],
-    ["the deletion of the node's check", team, txn(setService(web), checkOp("delete", "serfHealth")), /node:write/],
-    ["the node's maintenance", team, txn(setService(web), checkOp("set", "_Node_maintenance")), /node:write/],
-    ["another's maintenance", team, txn(setService(web), checkOp("set", "_service_maintenance:db")), /node:write/],
-    ["one's own maintenance", team, txn(setService(web), checkOp("set", "_service_maintenance:web")), undefined],
+    ["ACLs allow a recursive KV delete with key_prefix write", "key_prefix:a/:write", deleteTree("a/"), undefined],
     [
-      "gossip's check before gossip makes it",
+      "ACLs deny a recursive KV delete that covers a read-only key (CVE-2019-12291)",
+      tree,
+      deleteTree("a/"),
+      /"a\/" and all keys/,
+    ],
+    [
+      "ACLs deny a recursive KV delete above the writable prefix (CVE-2019-12291)",
+      "key_prefix:a/:write",
+      deleteTree(""),
+      /key:write/,
+    ],
+    [
+      "ACLs deny a recursive KV delete with only an exact key rule (CVE-2019-12291)",
+      "key:a/:write",
+      deleteTree("a/"),
+      /key:write/,
+    ],
+    [
+      "ACLs deny a transaction's delete-tree that covers a read-only key (CVE-2019-12291)",
+      tree,
+      txn(kvOp("set", "a/2"), kvOp("delete-tree", "a/")),
+      /key:write/,
+    ],
+    [
+      "ACLs deny registering a proxy without write on its destination (CVE-2021-38698)",
+      team,
+      onN1("n1", { service: proxy }),
+      /on "db"/,
+    ],
+    [
+      "ACLs deny a proxy in a transaction without write on its destination (CVE-2021-38698)",
+      team,
+      txn(setService(proxy)),
+      /on "db"/,
+    ],
+    [
+      "ACLs allow a proxy in a transaction with write on its destination",
+      `${team} service:db:write`,
+      txn(setService(proxy)),
+      undefined,
+    ],
+    [
+      "ACLs allow registering a service on an existing node with only service:write",
+      team,
+      onN1("n1", { service: web }),
+      undefined,
+    ],
+    ["ACLs deny registering a service on a new node without node:write", team, onN1("n2", { service: web }), /node:write/],
+    [
+      "ACLs deny replacing a hidden service, without revealing its name",
+      team,
+      onN1("n1", { service: { ...web, id: "DB" } }),
+      /'service:write'$/,
+    ],
+    [
+      "ACLs allow a check for a service that the same transaction registers",
+      team,
+      txn(setService(web), checkOp("set", "c")),
+      undefined,
+    ],
+    [
+      "ACLs deny replacing a node check with a service check without node:write",
+      team,
+      txn(setService(web), checkOp("set", "SERFHEALTH")),
+      /node:write/,
+    ],
+    [
+      "ACLs deny deleting a node check without node:write",
+      team,
+      txn(setService(web), checkOp("delete", "serfHealth")),
+      /node:write/,
+    ],
+    [
+      "ACLs deny setting the node maintenance check without node:write",
+      team,
+      txn(setService(web), checkOp("set", "_Node_maintenance")),
+      /node:write/,
+    ],
+    [
+      "ACLs deny setting another service's maintenance check without node:write",
+      team,
+      txn(setService(web), checkOp("set", "_service_maintenance:db")),
+      /node:write/,
+    ],
+    [
+      "ACLs allow setting a service's maintenance check with service:write",
+      team,
+      txn(setService(web), checkOp("set", "_service_maintenance:web")),
+      undefined,
+    ],
+    [
+      "ACLs deny creating a serfHealth check without node:write",
       team,
       onN1("bare", { service: web, checks: [checkFields("serfHealth", { serviceId: "web" })] }),
       /node:write/,
     ],
-    ["a failure of a service, by its node", "node:n1:write", ofDb("up", { status: "critical", output: "x" }), undefined],
-    ["a warning of a service, by its node", "node:n1:write", ofDb("up", { status: "warning" }), undefined],
-    ["a failure of a service, by another node", "node:bare:write", ofDb("up", { status: "critical" }), /service:write/],
-    ["a recovery of a service, by its node", "node:n1:write", ofDb("down", { status: "passing" }), /service:write/],
-    ["a partial recovery, by its node", "node:n1:write", ofDb("down", { status: "warning" }), /service:write/],
-    ["a failure with new notes, by its node", "node:n1:write", ofDb("up", { status: "critical", notes: "x" }), /service:write/],
-    ["a new failing check, by its node", "node:n1:write", ofDb("new", { status: "critical" }), /service:write/],
-    ["the removal of a service by its node", "node:n1:write", removal("db"), undefined],
-    ["the removal of a foreign service", team, removal("db"), /service:write/],
-    ["the removal of an unknown service", team, removal("zz"), /Unknown service 'zz'/],
-    ["the removal of a node", "service:db:write", removal(), /node:write/],
-    ["a node in another case", "node_prefix::write node:n1:read", registration("N1"), /on "N1"/],
-    ["a write if a hidden key exists", tree, txn(kvOp("get", "b/1"), kvOp("set", "a/2")), /key:read/],
-    ["proxy defaults by the rule for the mesh", 'mesh = "write"', proxyDefaults, undefined],
-    ["proxy defaults by an operator", 'operator = "write"', proxyDefaults, undefined],
-    ["proxy defaults by an operator who may only read the mesh", 'operator = "write" mesh = "read"', proxyDefaults, /mesh:write/],
-    ["a policy that nobody validated", 'acl = "write"', putPolicy("p"), /for servers/],
+    [
+      "ACLs allow node:write to set a passing service check to critical",
+      "node:n1:write",
+      ofDb("up", { status: "critical", output: "x" }),
+      undefined,
+    ],
+    [
+      "ACLs allow node:write to set a passing service check to warning",
+      "node:n1:write",
+      ofDb("up", { status: "warning" }),
+      undefined,
+    ],
+    [
+      "ACLs deny setting a service check to critical with write on another node",
+      "node:bare:write",
+      ofDb("up", { status: "critical" }),
+      /service:write/,
+    ],
+    [
+      "ACLs deny setting a critical service check to passing with only node:write",
+      "node:n1:write",
+      ofDb("down", { status: "passing" }),
+      /service:write/,
+    ],
+    [
+      "ACLs deny setting a critical service check to warning with only node:write",
+      "node:n1:write",
+      ofDb("down", { status: "warning" }),
+      /service:write/,
+    ],
+    [
+      "ACLs deny changing the notes of a failing service check with only node:write",
+      "node:n1:write",
+      ofDb("up", { status: "critical", notes: "x" }),
+      /service:write/,
+    ],
+    [
+      "ACLs deny adding a critical service check with only node:write",
+      "node:n1:write",
+      ofDb("new", { status: "critical" }),
+      /service:write/,
+    ],
+    ["ACLs allow deregistering a service with node:write", "node:n1:write", removal("db"), undefined],
+    ["ACLs deny deregistering a service with write on another service only", team, removal("db"), /service:write/],
+    ["AclStore rejects deregistering an unknown service", team, removal("zz"), /Unknown service 'zz'/],
+    ["ACLs deny deregistering a node with only service:write", "service:db:write", removal(), /node:write/],
+    [
+      "ACLs deny registering a read-only node under its upper-case name",
+      "node_prefix::write node:n1:read",
+      registration("N1"),
+      /on "N1"/,
+    ],
+    [
+      "ACLs deny a write transaction that also gets an unreadable key",
+      tree,
+      txn(kvOp("get", "b/1"), kvOp("set", "a/2")),
+      /key:read/,
+    ],
+    ["ACLs allow writing proxy-defaults with mesh:write", 'mesh = "write"', proxyDefaults, undefined],
+    ["ACLs allow writing proxy-defaults with operator:write", 'operator = "write"', proxyDefaults, undefined],
+    [
+      "ACLs deny writing proxy-defaults with operator:write when mesh is read-only",
+      'operator = "write" mesh = "read"',
+      proxyDefaults,
+      /mesh:write/,
+    ],
+    ["AclStore rejects a raw policy command even with acl:write", 'acl = "write"', putPolicy("p"), /internal to servers/],
   ];
   for (const [title, rules, command, refusal] of cases) {
     it(title, async () => {
@@ -109,14 +234,14 @@ describe("the ACL layer decides about a command:", () => {
   }
 });
 
-describe("a registration of the caller's own names enters the log once, and then is decided:", () => {
+describe("registrations that are authorized when the log entry is applied", () => {
   const inPlaceOfDb = registration("n1", { id, service: { ...web, id: "db" } });
   const state = (rig: Rig) => rig.catalog.evaluate({ kind: "nodeDump" });
   for (const [title, rules, command, denial] of [
     ["a node with another's ID", "node:n2:write", registration("n2", { id }), /'node:write'$/],
     ["a service in place of another's", "node:n1:write service:web:write", inPlaceOfDb, /'service:write'$/],
   ] as const) {
-    it(`${title} is denied, and changes no row and no index`, async () => {
+    it(`registering ${title} is denied after one log entry and changes no row or index`, async () => {
       const rig = rigWith(rules);
       const [before, entries] = [state(rig), rig.catalog.lastIndex];
       await assert.rejects(rig.aclStore.write(command, asT), denial);
@@ -125,15 +250,15 @@ describe("a registration of the caller's own names enters the log once, and then
     });
   }
 
-  it("a service in place of one that the caller may write, too, is written", async () => {
+  it("AclStore lets a registration replace another service when the token may write both", async () => {
     const rig = rigWith("node:n1:write service_prefix::write");
     assert.deepEqual(await rig.aclStore.write(inPlaceOfDb, asT), { kind: "done" });
     assert.equal(rig.catalog.rows.service("n1", "db")?.service, "web");
   });
 });
 
-describe("the ACL layer", () => {
-  it("lists no keys among the changes for a token that enable_key_list_policy lets only read them", async () => {
+describe("AclStore", () => {
+  it("the change log lists no keys without key:list when enable_key_list_policy is set", async () => {
     const rig = new Rig({ demandsKeyList: true });
     rig.grant("t", "key_prefix::read key_prefix:a/:list node_prefix::read service_prefix::read session_prefix::read");
     rig.apply(set("a/1"), set("b/1"), set("b/12"), set("c/1"), deleteTree("c/"));
@@ -146,7 +271,7 @@ describe("the ACL layer", () => {
     assert.deepEqual(await names({ prefix: "b/1" }), ["b/1"]);
   });
 
-  it("shares a rendering among equal permissions, and no denial", async () => {
+  it("AclStore shares cached responses only between tokens with equal permissions, and never denials", async () => {
     const rig = rigWith("key_prefix:a/:read");
     rig.grant("u", "key_prefix:a/:read");
     rig.grant("v", "key_prefix:b/:read");
@@ -161,7 +286,7 @@ describe("the ACL layer", () => {
     }
   });
 
-  it("answers about hidden things as if they did not exist", async () => {
+  it("AclStore responds the same for hidden and nonexistent services, nodes and keys", async () => {
     const about = (service: string, node: string, key: string): Query[] => [
       { kind: "checkedInstances", service, passingOnly: false },
       { kind: "nodeServices", node },
@@ -180,7 +305,7 @@ describe("the ACL layer", () => {
     assert.equal(await answers(about("db", "n1", "b/1")), (await answers(about("no", "no", "b/9"))).replaceAll("b/9", "b/1"));
   });
 
-  it("gives the get of a hidden ID the outcome of a missing one", async () => {
+  it("a transaction's get of a node, service or check hidden by ACLs behaves as if it were missing", async () => {
     const node = { id, node: "", address: "", datacenter: "", taggedAddresses: undefined, meta: undefined, modifyIndex: 0 };
     const ofNode = { on: "check", node: "n1", check: { ...checkFields("serfHealth"), modifyIndex: 0 } };
     const services = ["", "db", "web"].map((service) => setService({ ...web, id: "db", service }));
@@ -196,7 +321,7 @@ describe("the ACL layer", () => {
     for (const get of gets) assert.deepEqual(await outcomes(get), await outcomes(get, removal()));
   });
 
-  it("applies no part of a large command whose preconditions have changed", () => {
+  it("the catalog rejects a split deregistration whose ACL preconditions no longer hold", () => {
     const rig = rigWith("");
     rig.apply(...Array.from({ length: 2000 }, (_, at) => onN1("n1", { service: serviceFields(`s${at}`) })));
     const command: Command = { ...removal(), preconditions: [["node", "n1", "", "n1"]] };
@@ -205,7 +330,7 @@ describe("the ACL layer", () => {
     assert.deepEqual(rig.catalog.splitCommand(command), []);
   });
 
-  it("does not let a filter look at hidden rows", async () => {
+  it("a filter expression cannot match on rows hidden by ACLs", async () => {
     const filter = 'Services.Service == "db"';
     const dump = async (rules: string) =>
       (await rigWith(rules).aclStore.read<"nodeDump">({ kind: "nodeDump", filter }, asT)).answer.length;
@@ -214,7 +339,7 @@ describe("the ACL layer", () => {
     assert.deepEqual(rendered.answer, []);
   });
 
-  it("tells of the deletion of a large tree only if it may have held visible keys", async () => {
+  it("the change log reports a large recursive delete only to tokens that may read keys under it", async () => {
     const rig = rigWith("key_prefix:a/1:read");
     rig.grant("u", "key_prefix:b/:read");
     rig.apply(...Array.from({ length: 2500 }, (_, at) => set(`a/${at}`)), deleteTree("a/"));
@@ -224,7 +349,7 @@ describe("the ACL layer", () => {
     assert.deepEqual([await kinds("t"), await kinds("u")], [["horizon", "tree"], ["horizon"]]);
   });
 
-  it("demands the permission to list keys if the configuration says so", async () => {
+  it("AclStore requires key:list to list keys when enable_key_list_policy is set", async () => {
     const rig = new Rig({ demandsKeyList: true });
     rig.grant("t", "key_prefix::read");
     await assert.rejects(rig.read("t", list), /key:list/);
@@ -232,7 +357,7 @@ describe("the ACL layer", () => {
     await rig.read("t", list);
   });
 
-  it("shows secrets only with acl:write, and no expired token", async () => {
+  it("AclStore's token list shows secrets only with acl:write and omits expired tokens", async () => {
     const rig = rigWith('acl = "read"');
     rig.grant("w", 'acl = "write"');
     rig.grant("old", "", { expires: rig.clock.wall() });
@@ -247,17 +372,17 @@ describe("the ACL layer", () => {
     );
     rig.grant("<hidden>", 'acl = "write"');
     for (const token of ["<hidden>", "old"]) await assert.rejects(secrets(token), /ACL not found/);
-    await assert.rejects(rig.read("w", { kind: "aclGrants", by: "secretHash", value: "x" }), /for servers/);
+    await assert.rejects(rig.read("w", { kind: "aclGrants", by: "secretHash", value: "x" }), /internal to servers/);
   });
 
-  it("keeps a local token in its datacenter (CVE-2020-13170)", async () => {
+  it("AclStore does not forward a local token to another datacenter (CVE-2020-13170)", async () => {
     const rig = rigWith("");
     rig.grant("local", "", { isLocal: true });
     for (const token of ["t", "local", "local-there"]) await rig.aclStore.write(set("k"), { token, datacenter: "dc2" });
     assert.deepEqual(rig.sent, ["t", "", "local-there"]);
   });
 
-  it("names the author of each version, which a snapshot keeps and nobody can forge", async () => {
+  it("KV history takes each version's author from the token, not the command, and keeps it in snapshots", async () => {
     const rig = rigWith("key:a/1:write");
     rig.apply({ kind: "kvHistorySet", prefix: "a/", isEnabled: true });
     rig.grant("u", "key:a/1:write", { description: `${"x".repeat(127)}😀` });
@@ -271,7 +396,7 @@ describe("the ACL layer", () => {
   });
 });
 
-describe("a waiting reader", () => {
+describe("blocking queries under ACLs", () => {
   async function outcomeOf(act: (rig: Rig) => unknown): Promise<unknown> {
     const rig = rigWith("");
     rig.grant("t", "key_prefix:a/:read", { expires: rig.clock.wall() + 500 });
@@ -287,15 +412,27 @@ describe("a waiting reader", () => {
     return outcome;
   }
   const cases: readonly (readonly [title: string, act: (rig: Rig) => unknown, outcome: unknown])[] = [
-    ["is refused when its token is revoked", (rig) => rig.apply(revoke), "ACL not found"],
-    ["does not get a write of the batch that revokes it", (rig) => rig.apply(set("a/2"), revoke), "ACL not found"],
-    ["is refused when its token expires", (rig) => rig.clock.advance(500), "ACL not found"],
-    ["is answered under its new rights", (rig) => rig.grant("t", "key_prefix:b/:read"), ["b/1"]],
-    ["sleeps through other tokens and hidden keys", (rig) => [rig.grant("u", ""), rig.apply(set("b/2"))], "waits"],
+    ["a blocking query fails when its token is revoked", (rig) => rig.apply(revoke), "ACL not found"],
+    [
+      "a blocking query does not return a write from the batch that revokes its token",
+      (rig) => rig.apply(set("a/2"), revoke),
+      "ACL not found",
+    ],
+    ["a blocking query fails when its token expires", (rig) => rig.clock.advance(500), "ACL not found"],
+    [
+      "a blocking query returns the newly visible keys when its token's permissions change",
+      (rig) => rig.grant("t", "key_prefix:b/:read"),
+      ["b/1"],
+    ],
+    [
+      "a blocking query keeps waiting through changes to other tokens and hidden keys",
+      (rig) => [rig.grant("u", ""), rig.apply(set("b/2"))],
+      "waits",
+    ],
   ];
   for (const [title, act, outcome] of cases) it(title, async () => assert.deepEqual(await outcomeOf(act), outcome));
 
-  it("hears of a removal that the catalog has forgotten", async () => {
+  it("an ACL-filtered blocking query detects a deletion that has left the removal log", async () => {
     const rig = rigWith("key_prefix:a/:read");
     const { meta } = await rig.read("t", list);
     rig.apply(deleteTree("a/1"));
@@ -304,7 +441,7 @@ describe("a waiting reader", () => {
     assert.equal((await rig.peer().read("t", list, meta.index)).meta.index, removed);
   });
 
-  it("hears that a key has gone which it saw only at another server", async () => {
+  it("an ACL-filtered blocking query detects the deletion of a key it saw only at another server", async () => {
     const rig = rigWith("key_prefix:a/:read");
     await rig.read("t", list);
     rig.apply(set("a/2"), deleteTree("a/2"));
@@ -312,7 +449,7 @@ describe("a waiting reader", () => {
     assert.equal((await rig.read("t", list, rig.catalog.lastIndex - 1)).meta.index, rig.catalog.lastIndex);
   });
 
-  it("hears that a key has gone which it saw at a server that was ahead", async () => {
+  it("an ACL-filtered blocking query detects the deletion of a key it saw at a server that was ahead", async () => {
     const rig = rigWith("key_prefix:a/:read");
     const waiting = rig.read("t", list, rig.catalog.lastIndex + 1);
     await settle();

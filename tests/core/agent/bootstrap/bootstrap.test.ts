@@ -92,7 +92,7 @@ const enrolled: BootstrapAnswer = { kind: "enrolled", others: [] };
 const accepted: BootstrapAnswer = { kind: "accepted" };
 
 describe("a server that bootstraps a cluster", () => {
-  it("asks all others to enrol, then a majority to agree, and bootstraps", async () => {
+  it("the bootstrap initiator enrolls all servers, then bootstraps once a majority accepts", async () => {
     const { reply, founded } = await server("a");
     assert.equal(await reply(() => enrolled), "enrol b, enrol c");
     assert.deepEqual(founded, []);
@@ -103,7 +103,7 @@ describe("a server that bootstraps a cluster", () => {
     assert.deepEqual(founded, ["abc"]);
   });
 
-  it("says nothing before its own promise is durable", async () => {
+  it("the bootstrap initiator sends no request before its own promise is durable", async () => {
     let stored: () => void = () => {};
     const store = {
       ...files(),
@@ -119,13 +119,13 @@ describe("a server that bootstraps a cluster", () => {
     assert.equal(asked.length, 2);
   });
 
-  it("never bootstraps where there is data", async () => {
+  it("a server with Raft data starts no bootstrap attempt", async () => {
     const { asked, clock } = await server("a", "abc", { hasData: true });
     await clock.advance(60_000);
     assert.equal(asked.length, 0);
   });
 
-  it("does not go on while one is silent, and asks again", async () => {
+  it("the bootstrap initiator retries enrollment until every server has enrolled", async () => {
     const { reply, asked, founded, clock } = await server("a");
     asked.find(({ to }) => to === "b")?.answer(enrolled);
     asked
@@ -139,7 +139,7 @@ describe("a server that bootstraps a cluster", () => {
     assert.deepEqual(founded, ["abc"]);
   });
 
-  it("waits while a server of the set sees one alive that it does not see itself, and then takes that in", async () => {
+  it("the bootstrap initiator waits for a server that only its peers see, then retries with it included", async () => {
     const { reply, asked, seen, clock, founded } = await server("a");
     await reply(() => ({ kind: "enrolled", others: ["d"] }));
     await clock.advance(100);
@@ -159,7 +159,7 @@ describe("a server that bootstraps a cluster", () => {
     assert.deepEqual(founded, ["abcd"]);
   });
 
-  it("no longer bootstraps where a server has data", async () => {
+  it("the bootstrap initiator voids its attempt and stops when a peer has Raft data", async () => {
     const { reply, asked, clock, founded } = await server("a");
     await reply(({ to }) => (to === "c" ? { kind: "refused", highest: 1, hasData: true } : enrolled));
     assert.deepEqual(
@@ -171,7 +171,7 @@ describe("a server that bootstraps a cluster", () => {
     assert.deepEqual([asked.length, founded.length], [0, 0]);
   });
 
-  it("stays bound to its bootstrap attempt over a restart, and completes it", async () => {
+  it("the bootstrap initiator resumes and completes the same attempt after a restart", async () => {
     const store = files();
     const first = await server("a", "abc", { files: store });
     await first.reply(() => enrolled);
@@ -184,7 +184,7 @@ describe("a server that bootstraps a cluster", () => {
   });
 });
 
-describe("a server whose initiator is silent", () => {
+describe("bootstrap with an unresponsive initiator", () => {
   const orphan = async () => {
     const one = await server("b");
     await one.proposer.answer("a", { kind: "enrol", attempt: attemptOf("a", "abc") });
@@ -194,7 +194,7 @@ describe("a server whose initiator is silent", () => {
     return one;
   };
 
-  it("has the bootstrap attempt declared void, when nobody of a majority agreed to it", async () => {
+  it("a server voids an abandoned bootstrap attempt that no server of a majority has accepted", async () => {
     const { reply, founded, proposer } = await orphan();
     const promised: BootstrapAnswer = { kind: "promised", accepted: undefined };
     assert.equal(await reply(() => promised), "prepare a, prepare c");
@@ -203,14 +203,14 @@ describe("a server whose initiator is silent", () => {
     assert.deepEqual(proposer.enrolledWith, []);
   });
 
-  it("bootstraps in its place, when one did", async () => {
+  it("a server completes an abandoned bootstrap attempt that a peer has accepted", async () => {
     const { reply, founded } = await orphan();
     await reply(() => ({ kind: "promised", accepted: { ballot: { round: 0, by: "a" }, outcome: "found" } }));
     await reply(() => accepted);
     assert.deepEqual(founded, ["abc"]);
   });
 
-  it("waits for a majority, however long it takes", async () => {
+  it("a server stays enrolled in an abandoned bootstrap attempt until a majority responds", async () => {
     const { asked, founded, clock, proposer } = await orphan();
     for (let times = 0; times < 20; times++) {
       for (const { answer } of asked.splice(0)) answer({ kind: "noted" });
@@ -220,15 +220,15 @@ describe("a server whose initiator is silent", () => {
     assert.equal(proposer.enrolledWith.length, 3);
   });
 
-  it("learns from one that is not of it that it failed", async () => {
+  it("a server drops an abandoned bootstrap attempt that its peers have rejected", async () => {
     const { reply, founded, proposer } = await orphan();
     await reply(() => ({ kind: "refused", highest: 7, hasData: false }));
     assert.deepEqual([founded.length, proposer.enrolledWith.length], [0, 0]);
   });
 });
 
-describe("on a disk or a network that is slower than any timeout, a server", () => {
-  it("counts an answer that comes long after the question, although it has asked again since", async () => {
+describe("bootstrap on a slow disk or network", () => {
+  it("the bootstrap initiator counts a late response to a request that it has since retried", async () => {
     const { asked, clock, founded } = await server("a");
     const first = asked.splice(0);
     await clock.advance(25_000);
@@ -246,7 +246,7 @@ describe("on a disk or a network that is slower than any timeout, a server", () 
     assert.deepEqual(founded, ["abc"]);
   });
 
-  it("keeps its ballot while it waits for the others, and stores it once", async () => {
+  it("a server that takes over a bootstrap attempt keeps one ballot across retries and stores it once", async () => {
     let writes = 0;
     const store = files();
     const put = (name: string, bytes: Uint8Array): Promise<void> => {
@@ -261,7 +261,7 @@ describe("on a disk or a network that is slower than any timeout, a server", () 
     assert.equal(writes, 2);
   });
 
-  it("stores a promise once, however often it is asked for it", async () => {
+  it("a repeated bootstrap message gets the same kind of response and leaves the record unchanged", async () => {
     const of = attemptOf("a", "abc");
     const ballot = { round: 1, by: "c" };
     const messages: readonly BootstrapMessage[] = [
@@ -281,12 +281,12 @@ describe("on a disk or a network that is slower than any timeout, a server", () 
   });
 });
 
-describe("what a server promised", () => {
+describe("bootstrap promises", () => {
   const free: MemberView = { hasData: false, othersThan: () => [] };
   const enrol = (record: BootstrapRecord, to: Attempt, view = free) =>
     answerBootstrap(record, { kind: "enrol", attempt: to }, view);
 
-  it("binds it to one bootstrap attempt, until that is void", () => {
+  it("a server enrolled in one bootstrap attempt rejects others until that one is voided", () => {
     const first = enrol(emptyRecord, attemptOf("a", "abc"));
     assert.equal(first.answer.kind, "enrolled");
     assert.equal(enrol(first.record, attemptOf("a", "abc")).answer.kind, "enrolled");
@@ -297,7 +297,7 @@ describe("what a server promised", () => {
     assert.equal(enrol(record, attemptOf("d", "bde", 6)).answer.kind, "enrolled");
   });
 
-  it("never binds it where it has data, or is being taken into a group", () => {
+  it("a server rejects bootstrap enrollment if it has Raft data or a cluster has claimed it", () => {
     assert.deepEqual(enrol(emptyRecord, attemptOf("a", "abc"), { ...free, hasData: true }).answer, {
       kind: "refused",
       highest: 1,
@@ -312,7 +312,7 @@ describe("what a server promised", () => {
     assert.deepEqual(answerClaim(bound.record, ["p", "q"]).answer, ["a", "b", "c"]);
   });
 
-  it("is not taken back for a lower ballot", () => {
+  it("a server rejects a bootstrap accept with a lower ballot than it has promised", () => {
     const of = attemptOf("a", "abc");
     const { record } = enrol(emptyRecord, of);
     const prepared = answerBootstrap(record, { kind: "prepare", attempt: of, ballot: { round: 1, by: "b" } }, free);
@@ -322,7 +322,7 @@ describe("what a server promised", () => {
     assert.ok(compareBallots({ round: 1, by: "c" }, { round: 1, by: "b" }) > 0);
   });
 
-  it("is heard from servers of the set only, each for itself", async () => {
+  it("Bootstrap rejects a message from the wrong sender, or for an attempt that excludes this server", async () => {
     const { proposer } = await server("b");
     const of = attemptOf("a", "abc");
     await assert.rejects(proposer.answer("c", { kind: "enrol", attempt: of }), { code: "bad-request" });
@@ -331,7 +331,7 @@ describe("what a server promised", () => {
   });
 });
 
-describe("the file of promises", () => {
+describe("the bootstrap record file", () => {
   const full: BootstrapRecord = {
     highest: 3,
     claimed: ["x"],
@@ -342,11 +342,11 @@ describe("the file of promises", () => {
     },
   };
 
-  it("comes back as it was written", () => {
+  it("the bootstrap record round-trips through encodeRecord and decodeRecord", () => {
     for (const record of [emptyRecord, full]) assert.deepEqual(decodeRecord(encodeRecord(record)), record);
   });
 
-  it("is not believed with a bit turned, nor without its end", () => {
+  it("decodeRecord rejects a bootstrap record that has a flipped bit or is truncated", () => {
     const file = encodeRecord(full);
     for (let at = 0; at < file.length; at++) {
       const hurt = file.slice();
@@ -356,7 +356,7 @@ describe("the file of promises", () => {
     }
   });
 
-  it("stops the start of a server without data when it is corrupt, and says what to do", async () => {
+  it("a corrupt bootstrap record fails startup without Raft data, and only enrollment with it", async () => {
     const store = files(new Map([[recordName, new Uint8Array(20)]]));
     await assert.rejects(server("a", "abc", { files: store }), /raft\/bootstrap in the data directory is corrupt/);
     const { proposer } = await server("a", "abc", { files: store, hasData: true });
@@ -367,7 +367,7 @@ describe("the file of promises", () => {
 });
 
 describe("messages about a bootstrap attempt", () => {
-  it("come back as they went out; anything else is none", () => {
+  it("readBootstrapMessage round-trips valid messages and rejects malformed ones", () => {
     const of = attemptOf("a", "ab");
     const messages: BootstrapMessage[] = [
       { kind: "enrol", attempt: of },
@@ -380,7 +380,7 @@ describe("messages about a bootstrap attempt", () => {
       assert.equal(readBootstrapMessage(bad), undefined);
   });
 
-  it("are none, whatever they are", () => {
+  it("bootstrap message and record decoders reject arbitrary input without throwing", () => {
     fc.assert(
       fc.property(
         fc.oneof(

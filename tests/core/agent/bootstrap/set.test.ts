@@ -3,22 +3,27 @@ import { decideBootstrap } from "../../../../core/agent/bootstrap/set.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { members } from "../described.ts";
 
-describe("bootstrap", () => {
+describe("decideBootstrap", () => {
   const cases: readonly (readonly [string, string, Partial<{ self: string; hasData: boolean }>, string])[] = [
-    ["one of three", "a:alive:expect=3", {}, "wait"],
-    ["two of three", "a:alive:expect=3 b:alive:expect=3", {}, "wait"],
-    ["three, ours the lowest ID", "c:alive:expect=3 a:alive:expect=3 b:alive:expect=3", {}, "ask a b c"],
-    ["three, ours not the lowest", "a:alive:expect=3 b:alive:expect=3 c:alive:expect=3", { self: "b" }, "follow"],
-    ["more than expected", "a:alive:expect=3 b:alive:expect=3 c:alive:expect=3 d:alive:expect=3", {}, "ask a b c d"],
-    ["one of three has failed", "a:alive:expect=3 b:alive:expect=3 c:failed:expect=3", {}, "wait"],
-    ["one without an expectation counts, but does not found", "a b:alive:expect=3 c:alive:expect=3", { self: "b" }, "ask a b c"],
-    ["a client does not count", "a:alive:expect=3 b:alive:expect=3 c:alive:role=node", {}, "wait"],
-    ["another datacenter does not count", "a:alive:expect=3 b:alive:expect=3 c:alive:expect=3:dc=dc2", {}, "wait"],
-    ["a conflicting expectation", "a:alive:expect=3 b:alive:expect=3 c:alive:expect=5", {}, "wait conflicting expect value: c"],
-    ["one that founds alone", "a:alive:expect=3 b:alive:bootstrap=1 c:alive:expect=3", {}, "wait bootstrap mode: b"],
+    ["one of three servers", "a:alive:expect=3", {}, "wait"],
+    ["two of three servers", "a:alive:expect=3 b:alive:expect=3", {}, "wait"],
+    ["three servers, itself with the lowest ID", "c:alive:expect=3 a:alive:expect=3 b:alive:expect=3", {}, "ask a b c"],
+    ["three servers, another with the lowest ID", "a:alive:expect=3 b:alive:expect=3 c:alive:expect=3", { self: "b" }, "follow"],
+    ["more servers than expected", "a:alive:expect=3 b:alive:expect=3 c:alive:expect=3 d:alive:expect=3", {}, "ask a b c d"],
+    ["one of three servers failed", "a:alive:expect=3 b:alive:expect=3 c:failed:expect=3", {}, "wait"],
+    ["no bootstrap_expect on the lowest ID", "a b:alive:expect=3 c:alive:expect=3", { self: "b" }, "ask a b c"],
+    ["two servers and a client", "a:alive:expect=3 b:alive:expect=3 c:alive:role=node", {}, "wait"],
+    ["the third server in another datacenter", "a:alive:expect=3 b:alive:expect=3 c:alive:expect=3:dc=dc2", {}, "wait"],
+    [
+      "conflicting bootstrap_expect",
+      "a:alive:expect=3 b:alive:expect=3 c:alive:expect=5",
+      {},
+      "wait conflicting expect value: c",
+    ],
+    ["a server in bootstrap mode", "a:alive:expect=3 b:alive:bootstrap=1 c:alive:expect=3", {}, "wait bootstrap mode: b"],
   ];
   for (const [name, seen, more, expected] of cases)
-    it(`${name}: ${expected}`, () => {
+    it(`decideBootstrap with ${name} returns "${expected}"`, () => {
       const decision = decideBootstrap({
         self: "a",
         expect: 3,

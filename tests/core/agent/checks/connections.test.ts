@@ -12,7 +12,7 @@ import { noCheck } from "./script.ts";
 describe("a UDP check", () => {
   const limits = { timeout: 10_000, outputBytesMax: 4096, cancel: new CancelSource() };
 
-  it("is critical only when the other machine says that nobody listens", async () => {
+  it("a UDP check passes with or without a response and is critical on connection refused", async () => {
     const refusal = new AgentError("connection-refused", { message: "dial udp 10.0.0.1:53: connect: connection refused" });
     for (const [answered, said] of [
       [async () => undefined, "passing UDP connect 10.0.0.1:53: Success"],
@@ -30,17 +30,17 @@ describe("a UDP check", () => {
   });
 });
 
-describe("a check of a service of the operating system", () => {
+describe("an OS service check", () => {
   const limits = { timeout: 10_000, outputBytesMax: 4096, cancel: new CancelSource() };
   const trials: readonly [answer: string, code: number, said: string][] = [
     ["LoadState=loaded\nActiveState=active\n", 0, 'passing Service "cron" is healthy'],
     ["LoadState=loaded\nActiveState=activating\n", 0, "warning service status: activating"],
     ["LoadState=loaded\nActiveState=failed\n", 0, "critical service status: failed - OS Service unhealthy"],
     ["LoadState=not-found\nActiveState=inactive\n", 0, 'critical Service "cron" is not known to systemd'],
-    ["Failed to connect to bus\n", 1, "critical Cannot ask systemd about the service: Failed to connect to bus"],
+    ["Failed to connect to bus\n", 1, "critical Failed to query systemd for the service: Failed to connect to bus"],
   ];
   for (const [shown, code, said] of trials)
-    it(`says "${said}"`, async () => {
+    it(`an OS service check reports "${said}"`, async () => {
       const commands: ProcessCommand[] = [];
       const processes = {
         run: async (command: ProcessCommand): Promise<ProcessResult> => {

@@ -32,8 +32,8 @@ async function check(answers: Answers, dockerHost?: string): Promise<{ outcome: 
   return { outcome, requests };
 }
 
-describe("a check in a container", () => {
-  it("runs its program there, and shows the output", async () => {
+describe("a Docker check", () => {
+  it("a Docker check runs its command through the exec API and reports the output", async () => {
     const { outcome, requests } = await check(healthy);
     assert.deepEqual(outcome, { status: "passing", output: "hello\r\n", certain: false });
     assert.equal(requests[0]?.socketPath, "/var/run/docker.sock");
@@ -47,7 +47,7 @@ describe("a check in a container", () => {
     );
   });
 
-  it("is a warning for exit code 1 and critical for others, with the end of a long output", async () => {
+  it("a Docker check is warning on exit code 1, critical on 2, and keeps the end of long output", async () => {
     const ended = (code: number): Answers => ({
       ...healthy,
       "POST /exec/e1/start": [200, "a long line"],
@@ -58,12 +58,12 @@ describe("a check in a container", () => {
     assert.deepEqual((await check(ended(2))).outcome, { status: "critical", output, certain: false });
   });
 
-  it("bounds each answer that it keeps whole", async () => {
+  it("a Docker check limits the size of every response that it buffers", async () => {
     const { requests } = await check(healthy);
     assert.ok(requests.every(({ receive, responseBytesMax }) => receive !== undefined || responseBytesMax !== undefined));
   });
 
-  it("asks the daemon that DOCKER_HOST names", async () => {
+  it("a Docker check connects to DOCKER_HOST and reports an invalid value", async () => {
     const { requests } = await check(healthy, "tcp://10.0.0.5:2375");
     assert.deepEqual([requests[0]?.url, requests[0]?.socketPath], ["http://10.0.0.5:2375/containers/web%2F1/exec", undefined]);
     const { outcome } = await check(healthy, "nonsense");
@@ -79,7 +79,7 @@ describe("a check in a container", () => {
     ["POST /exec/e1/start", 409, "start exec failed since container web/1 is paused or stopped"],
     ["GET /exec/e1/json", 404, "inspect exec failed for container web/1: invalid exec id e1"],
   ] as const) {
-    it(`is critical if the answer to ${request} is ${status || "missing"}`, async () => {
+    it(`a Docker check is critical if the response to ${request} is ${status || "missing"}`, async () => {
       const { outcome } = await check({ ...healthy, [request]: [status, "why"] });
       assert.deepEqual([outcome.status, outcome.output], ["critical", output]);
     });

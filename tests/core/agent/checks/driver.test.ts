@@ -115,7 +115,7 @@ function exited(code: number, output: string | Bytes, total?: number): ProcessRe
 describe("an HTTP check", () => {
   const url = "http://127.0.0.1:80/health";
 
-  it("asks with Consul's headers, on a connection of its own, for at most ten seconds", async () => {
+  it("an HTTP check defaults to GET with Consul's headers, no keep-alive and a 10s timeout", async () => {
     const bench = new Bench();
     assert.equal(await bench.once({ http: url }), `c passing HTTP GET ${url}: 200 OK Output: fine`);
     const request = bench.requests[0];
@@ -127,12 +127,12 @@ describe("an HTTP check", () => {
     assert.equal(request?.body, undefined);
   });
 
-  it("keeps the password and the token of its URL out of the output, which the catalog publishes", async () => {
+  it("an HTTP check redacts its URL's password and token in the output", async () => {
     const output = await new Bench().once({ http: "http://me:se@cret@127.0.0.1:80/?a=1&token=secret" });
     assert.equal(output, "c passing HTTP GET http://me:***@127.0.0.1:80/?a=1&token=<hidden>: 200 OK Output: fine");
   });
 
-  it("asks with the definition's method, body and headers", async () => {
+  it("an HTTP check uses the method, body, headers and timeout of its definition", async () => {
     const bench = new Bench();
     const header = { "user-agent": ["mine"], "X-A": ["1", "2"] };
     assert.equal(
@@ -151,14 +151,14 @@ describe("an HTTP check", () => {
     [429, "Too Many Requests", "warning"],
     [500, "Internal Server Error", "critical"],
   ] as const) {
-    it(`is ${status} for ${code}`, async () => {
+    it(`an HTTP check is ${status} for status ${code}`, async () => {
       const bench = new Bench();
       bench.http = async () => response(code, phrase, "bad\n");
       assert.equal(await bench.once({ http: url }), `c ${status} HTTP GET ${url}: ${code} ${phrase} Output: bad\n`);
     });
   }
 
-  it("keeps the end of the body", async () => {
+  it("an HTTP check keeps the end of a body that exceeds the output limit", async () => {
     const bench = new Bench();
     bench.http = async () => response(200, "OK", `start${"z".repeat(9990)}endd`);
     assert.equal(
@@ -167,7 +167,7 @@ describe("an HTTP check", () => {
     );
   });
 
-  it("is critical with the error as it came", async () => {
+  it("an HTTP check is critical with the connection error as its output", async () => {
     const bench = new Bench();
     const message = `Get "${url}": dial tcp 127.0.0.1:80: connect: connection refused`;
     bench.http = () => Promise.reject(new AgentError("connection-refused", { message }));
@@ -176,21 +176,21 @@ describe("an HTTP check", () => {
 });
 
 describe("a TCP check", () => {
-  it("passes when it can connect", async () => {
+  it("a TCP check passes when it connects to an IPv4 or IPv6 address", async () => {
     const bench = new Bench();
     assert.equal(await bench.once({ tcp: "127.0.0.1:33700" }), "c passing TCP connect 127.0.0.1:33700: Success");
     assert.equal(await bench.once({ tcp: "[::1]:1" }), "c passing TCP connect [::1]:1: Success");
     assert.deepEqual(bench.dialled, ["127.0.0.1 33700", "::1 1"]);
   });
 
-  it("is critical with the error as it came", async () => {
+  it("a TCP check is critical with the connection error as its output", async () => {
     const bench = new Bench();
     bench.dial = () =>
       Promise.reject(new AgentError("connection-refused", { message: "dial tcp 127.0.0.1:1: connect: connection refused" }));
     assert.equal(await bench.once({ tcp: "127.0.0.1:1" }), "c critical dial tcp 127.0.0.1:1: connect: connection refused");
   });
 
-  it("is critical when the address is none", async () => {
+  it("a TCP check is critical without dialing when its address is invalid", async () => {
     const bench = new Bench();
     assert.equal(await bench.once({ tcp: "localhost" }), "c critical dial tcp: address localhost: missing port in address");
     assert.equal(await bench.once({ tcp: "::1:80" }), "c critical dial tcp: address ::1:80: too many colons in address");
@@ -200,7 +200,7 @@ describe("a TCP check", () => {
 });
 
 describe("a script check", () => {
-  it("is passing, warning or critical by the exit code", async () => {
+  it("a script check is passing on exit code 0, warning on 1 and critical otherwise", async () => {
     const bench = new Bench();
     const codes: number[] = [0, 1, 2, 255];
     bench.script = async () => exited(codes.shift() ?? 0, "said\n");
@@ -210,14 +210,14 @@ describe("a script check", () => {
     assert.deepEqual(bench.commands[0], { argv: ["sh", "-c", "x"], env: {}, timeout: 30_000, outputBytesMax: 4096 });
   });
 
-  it("says how much of the output is missing", async () => {
+  it("a script check reports how many bytes of truncated output it captured", async () => {
     const bench = new Bench();
     bench.script = async () => exited(0, "bcdefghij\n", 21);
     assert.equal(await bench.once({ args: ["x"], outputMaxSize: 10 }), "c passing Captured 10 of 21 bytes\n...\nbcdefghij\n");
     assert.equal(bench.commands[0]?.outputBytesMax, 10);
   });
 
-  it("is critical when it does not end in time", async () => {
+  it("a script check is critical on a timeout", async () => {
     const bench = new Bench();
     bench.script = async () => ({ kind: "timeout", output: utf8("before\n"), outputBytesTotal: 7 });
     assert.equal(await bench.once({ args: ["x"], timeout: 1500 }), "c critical Timed out (1.5s) running check\n\nbefore\n");
@@ -225,7 +225,7 @@ describe("a script check", () => {
     assert.equal(await bench.once({ args: ["x"] }), "c critical Timed out (30s) running check");
   });
 
-  it("that cannot be killed is critical meanwhile, and not started again before it has ended", async () => {
+  it("a script check that cannot be killed is critical and does not rerun until its process exits", async () => {
     const bench = new Bench();
     let end = (_result: ProcessResult): void => {};
     bench.script = () =>
@@ -245,7 +245,7 @@ describe("a script check", () => {
     bench.runner.stop();
   });
 
-  it("is critical when it cannot start or is killed", async () => {
+  it("a script check is critical when its process cannot start or is killed", async () => {
     const bench = new Bench();
     bench.script = async () => ({ kind: "failed", error: new Error('exec: "x": executable file not found in $PATH') });
     assert.equal(await bench.once({ args: ["x"] }), 'c critical exec: "x": executable file not found in $PATH');
@@ -253,7 +253,7 @@ describe("a script check", () => {
     assert.equal(await bench.once({ args: ["x"] }), "c critical x\n");
   });
 
-  it("is ended when its check is removed, and nothing is reported", async () => {
+  it("removing a script check cancels its process and reports no result", async () => {
     const bench = new Bench();
     let ended = 0;
     bench.script = (_command, cancel) =>
@@ -272,7 +272,7 @@ describe("a script check", () => {
     assert.equal(bench.clock.pending, 0);
   });
 
-  it("runs 64 at a time; the others wait their turn", async () => {
+  it("ChecksDriver runs at most 64 script checks at a time and queues the rest", async () => {
     const bench = new Bench();
     const ends: (() => void)[] = [];
     bench.script = () => new Promise((resolve) => ends.push(() => resolve(exited(0, ""))));
@@ -287,7 +287,7 @@ describe("a script check", () => {
 });
 
 describe("a TTL check", () => {
-  it("keeps the front of what an update said, also when the time is over", async () => {
+  it("a TTL check truncates an update's output and repeats it when the TTL expires", async () => {
     const bench = new Bench();
     bench.add({ id: "c", ttl: 2000, outputMaxSize: 10 });
     assert.equal(bench.runner.updateTtl("c", "passing", "0123456789abcdef"), true);
@@ -297,7 +297,7 @@ describe("a TTL check", () => {
     assert.equal(bench.results.at(-1), `c critical ${said}`);
   });
 
-  it("refuses updates of other checks", () => {
+  it("ChecksDriver.updateTtl returns false for a non-TTL or unknown check", () => {
     const bench = new Bench();
     bench.add({ id: "web", http: "http://127.0.0.1/", interval: 1000 });
     assert.equal(bench.runner.updateTtl("web", "passing", ""), false);
@@ -305,7 +305,7 @@ describe("a TTL check", () => {
     bench.runner.stop();
   });
 
-  it("that stays critical gives its service up", async () => {
+  it("a critical TTL check deregisters its service after deregister_critical_service_after", async () => {
     const bench = new Bench();
     bench.add({ id: "c", ttl: 10_000, serviceId: "web1", deregisterCriticalServiceAfter: 90_000 });
     await bench.clock.advance(90_000);
@@ -330,7 +330,7 @@ describe("an alias check", () => {
     return bench;
   }
 
-  it("takes the worst of the service's and the node's checks", async () => {
+  it("an alias check takes the worst status of the service's and the node's checks", async () => {
     const bench = withService();
     bench.add(alias);
     await bench.clock.advance(0);
@@ -350,7 +350,7 @@ describe("an alias check", () => {
     bench.runner.stop();
   });
 
-  it("follows a result at once", async () => {
+  it("an alias check updates immediately when the aliased check changes", async () => {
     const bench = withService();
     bench.add(alias);
     bench.add({ id: "beat", ttl: 60_000, serviceId: "web" });
@@ -361,7 +361,7 @@ describe("an alias check", () => {
     bench.runner.stop();
   });
 
-  it("is critical for a service that is not there", async () => {
+  it("an alias check is critical when its service does not exist", async () => {
     const bench = new Bench();
     bench.add(alias);
     await bench.clock.advance(0);
@@ -369,7 +369,7 @@ describe("an alias check", () => {
     bench.runner.stop();
   });
 
-  it("of an alias looks through it, and two that look at each other do not hold each other critical", async () => {
+  it("two alias checks that alias each other recover when the underlying check passes", async () => {
     const bench = withService();
     bench.local.services.set("sidecar", {} as LocalService);
     bench.setLocal({ checkId: "real", serviceId: "web", status: "critical", output: "down" });
@@ -387,8 +387,8 @@ describe("an alias check", () => {
   });
 });
 
-describe("the runner", () => {
-  it("warns of an interval below a second and raises it", async () => {
+describe("ChecksDriver", () => {
+  it("ChecksDriver raises an interval below 1s to 1s and logs a warning", async () => {
     const bench = new Bench();
     bench.add({ id: "c", http: "http://127.0.0.1/", interval: 100 });
     await bench.clock.advance(2400);
@@ -397,14 +397,14 @@ describe("the runner", () => {
     bench.runner.stop();
   });
 
-  it("warns of a check with two targets", () => {
+  it("ChecksDriver logs a warning for a check with both an HTTP and a TCP target", () => {
     const bench = new Bench();
     bench.add({ id: "c", http: "http://127.0.0.1/", tcp: "127.0.0.1:80", interval: 1000 });
     assert.match(bench.logged.join(), /several targets.*"runs":"http","ignored":"tcp"/);
     bench.runner.stop();
   });
 
-  it("leaves no timer and reports nothing once stopped", async () => {
+  it("ChecksDriver leaves no timer and reports no result after stop", async () => {
     const bench = new Bench();
     let answer: () => void = () => {};
     bench.http = () => new Promise((resolve) => (answer = () => resolve(response(200, "OK", ""))));
@@ -421,17 +421,17 @@ describe("the runner", () => {
     assert.equal(bench.runner.updateTtl("t", "passing", ""), false);
   });
 
-  it("does nothing for a definition without a trigger", () => {
+  it("ChecksDriver schedules nothing for a definition without a check type", () => {
     const bench = new Bench();
     bench.add({ id: "c" });
     assert.equal(bench.clock.pending, 0);
   });
 });
 
-describe("a run on demand", () => {
+describe("on-demand check runs", () => {
   const hourly = { id: "c", http: "http://web/", interval: 3_600_000 };
 
-  it("serves all who ask, comes at most once a second, and restarts the interval", async () => {
+  it("ChecksDriver.demand shares a run among callers, runs at most once a second and resets the interval", async () => {
     const bench = new Bench();
     bench.add(hourly);
     const asked = [bench.runner.demand("c"), bench.runner.demand("c")];
@@ -445,7 +445,7 @@ describe("a run on demand", () => {
     assert.deepEqual(bench.runner.progress("c"), { failuresInARow: 0, lastRun: now, nextRun: now + hourly.interval });
   });
 
-  it("counts failures in a row, until a run does not fail", async () => {
+  it("ChecksDriver.progress counts consecutive failures and resets on success", async () => {
     const bench = new Bench();
     bench.add(hourly);
     const counts = [];
@@ -457,7 +457,7 @@ describe("a run on demand", () => {
     assert.deepEqual(counts, [1, 2, 0, 1]);
   });
 
-  it("is not awaited forever, nor after the check was removed", async () => {
+  it("ChecksDriver.demand rejects after 40s or when the check is removed", async () => {
     const bench = new Bench();
     bench.http = () => new Promise(() => {});
     bench.add({ ...hourly, timeout: 600_000 });
@@ -468,7 +468,7 @@ describe("a run on demand", () => {
 });
 
 describe("an alias of another node", () => {
-  it("follows it with the check's token, keeps its status until the second failure, and ends with the check", async () => {
+  it("an alias check watches a remote node with its token and turns critical on the second error", async () => {
     const bench = new Bench();
     bench.setLocal({ checkId: "c", status: "warning", output: "as before" });
     await bench.once({ interval: 0, aliasNode: "other", token: "t" });

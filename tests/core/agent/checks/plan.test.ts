@@ -8,7 +8,7 @@ import { assert, describe, it } from "../../../support/harness.ts";
 import { noCheck } from "./script.ts";
 
 describe("a check's definition", () => {
-  it("with several triggers is the first of TTL, HTTP, TCP, gRPC, UDP, HTTP/2 ping, OS service, Docker, script, alias", () => {
+  it("planCheck prefers TTL, then HTTP, TCP, gRPC, UDP, H2PING, OS service, Docker, script, alias", () => {
     const triggers: readonly [kind: string, trigger: Partial<CheckDefinition>][] = [
       ["ttl", { ttl: 1 }],
       ["http", { http: "http://x" }],
@@ -27,7 +27,7 @@ describe("a check's definition", () => {
     }
   });
 
-  it("is refused in Consul's words when it contradicts itself", () => {
+  it("check validation rejects inconsistent definitions with Consul's error messages", () => {
     assert.equal(checkTypeProblem({ ...noCheck, http: "http://x" }), "Interval must be > 0 for Script, HTTP, or TCP checks");
     assert.equal(checkTypeProblem({ ...noCheck, ttl: 1, interval: 1 }), "Interval and TTL cannot both be specified");
     assert.equal(checkTypeProblem(noCheck), "TTL must be > 0 for TTL checks");
@@ -44,7 +44,7 @@ describe("a check's definition", () => {
     assert.equal(checkTypeProblem({ ...noCheck, ttl: 1 }), undefined);
   });
 
-  it("gives a service up after a minute at the earliest, and only for a check of a service", () => {
+  it("planCheck raises deregister_critical_service_after to 1m and ignores it for node checks", () => {
     const dead = { ...noCheck, ttl: 1, deregisterCriticalServiceAfter: 1000 };
     assert.equal(planCheck(dead)?.reapAfter, Number.POSITIVE_INFINITY);
     assert.equal(planCheck({ ...dead, serviceId: "s" })?.reapAfter, 60_000);
@@ -53,7 +53,7 @@ describe("a check's definition", () => {
 });
 
 describe("the output of a TTL update", () => {
-  it("is kept whole, or cut in front of a remark, whatever it is", () => {
+  it("TTL check output is unchanged within the limit and ends with the captured byte count above it", () => {
     fc.assert(
       fc.property(fc.string({ unit: "binary", maxLength: 60 }), fc.integer({ min: 1, max: 80 }), (output, max) => {
         const kept = keepFront(output, max);

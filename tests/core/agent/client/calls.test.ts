@@ -61,8 +61,8 @@ async function outcome(clock: VirtualClock, work: Promise<string>): Promise<read
   return [result ?? "never", Math.round((clock.monotonic() - began) / second)];
 }
 
-describe("a refused call about ACLs", () => {
-  it("is logged with only the beginning of the ID, which may be a secret", async () => {
+describe("ServerCalls logging", () => {
+  it("ServerCalls redacts most of a token ID when it logs a rejected ACL RPC", async () => {
     const message = 'Cannot find token "0a1b2c3d-1111-2222-3333-444455556666"';
     const logged: unknown[] = [];
     const random = { uint32: () => 0, fork: () => random };
@@ -80,33 +80,33 @@ describe("a refused call about ACLs", () => {
   });
 });
 
-describe("calls to servers that end under them", () => {
-  it("a read that each of them held for a while goes on at the next one", async () => {
+describe("ServerCalls retries after connection errors", () => {
+  it("ServerCalls retries a long-running read on the next server each time its connection closes", async () => {
     const { clock, asked, ask } = createCalls(9 * second, 4);
     const [result] = await outcome(clock, ask(true));
     assert.deepEqual([result, asked], ["answered by s1", ["s1", "s2", "s3", "s1"]]);
   });
 
-  it("in all no longer than the call may take and the servers are waited for", async () => {
+  it("ServerCalls stops retrying a read after its timeout plus the hold timeout", async () => {
     const { clock, ask } = createCalls(9 * second, 0);
     const [result, took] = await outcome(clock, ask(true));
     assert.equal(result, "rpc error making call: EOF");
     assert.ok(took >= 60 && took <= 80, `${took} s`);
   });
 
-  it("where they end at once the time counts from the first failure", async () => {
+  it("ServerCalls stops retrying quickly failing reads one hold timeout after the first failure", async () => {
     const { clock, ask } = createCalls(second, 0);
     const [, took] = await outcome(clock, ask(true));
     assert.ok(took >= 7 && took <= 10, `${took} s`);
   });
 
-  it("in another datacenter it is over when each of them refused the connection", async () => {
+  it("ServerCalls fails a call to another datacenter once each server has refused the connection", async () => {
     const { clock, asked, ask } = createCalls(10, 0, true);
     const [result, took] = await outcome(clock, ask(true));
     assert.deepEqual([result, took, asked], ["rpc error getting client: refused", 1, ["s1", "s2", "s3"]]);
   });
 
-  it("a write is not made again", async () => {
+  it("ServerCalls does not retry a write after its connection closes", async () => {
     const { clock, asked, ask } = createCalls(9 * second, 0);
     await outcome(clock, ask(false));
     assert.deepEqual(asked, ["s1"]);

@@ -19,8 +19,8 @@ function setUp() {
   };
 }
 
-describe("equal reads at a client agent", () => {
-  it("share a call only if it begins after all of them", async () => {
+describe("CoalescedReads", () => {
+  it("CoalescedReads shares an RPC only among equal reads that arrived before it started", async () => {
     const { read, answerAll } = setUp();
     const answers = [read("a"), read("a"), read("b"), read("a")];
     await settle();
@@ -29,7 +29,7 @@ describe("equal reads at a client agent", () => {
     assert.deepEqual(await Promise.all(answers), [0, 2, 1, 2, 3]);
   });
 
-  it("end their call with the last reader, and never for one who stays", async () => {
+  it("CoalescedReads cancels a shared RPC only when all its readers have cancelled", async () => {
     const { read, calls, answerAll } = setUp();
     const [first, second] = [new CancelSource(), new CancelSource()];
     const answers = [read("a"), read("a", first)];

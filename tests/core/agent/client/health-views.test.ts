@@ -125,13 +125,13 @@ const instancesOf = (service: string, count: number): Command[] =>
   Array.from({ length: count }, (_, at) => register(`n${1000 + at}`, { id: service, service }));
 
 describe("a materialized view", () => {
-  it("moves the agent's calls away from a server that knows no leader", async () => {
+  it("a materialized view makes the client avoid a server that has no leader", async () => {
     const client = clientWith({ hasLeader: false });
     await client.lookUp();
     assert.deepEqual(client.avoided, ["s1"]);
   });
 
-  it("answers each query as the catalog does, with its order and its index, after any commands", async () => {
+  it("a materialized view returns the catalog's instances, order and index after random commands", async () => {
     const selections: Query[] = [
       {},
       { passingOnly: true },
@@ -160,7 +160,7 @@ describe("a materialized view", () => {
     await fc.assert(property, { numRuns: 30 });
   });
 
-  it("gets the same bytes for a change whatever the size of the service, and keeps the other instances", async () => {
+  it("a materialized view receives the same number of bytes for one change among 3 or 500 instances", async () => {
     const bytesOfChange = async (count: number): Promise<number> => {
       const client = clientWith();
       await client.apply(...instancesOf("other", 1000 - count), ...instancesOf("web", count));
@@ -177,7 +177,7 @@ describe("a materialized view", () => {
     assert.equal(await bytesOfChange(500), await bytesOfChange(3));
   });
 
-  it("answers a read with the default consistency only after a server has confirmed its index", async () => {
+  it("a materialized view serves a default-consistency read only after a server confirms its index", async () => {
     const client = clientWith();
     await client.apply(register("n1", {}));
     await client.lookUp();
@@ -188,7 +188,7 @@ describe("a materialized view", () => {
     assert.deepEqual(client.sent.calls, ["Health.Subscribe", "Health.ServiceIndex"]);
   });
 
-  it("answers a watcher with a low max_stale only after a server has told its last contact", async () => {
+  it("a materialized view fetches the server's last contact for a blocking query with max_stale below 1m", async () => {
     const client = clientWith();
     await client.apply(register("n0"), register("n1", {}));
     await client.lookUp();
@@ -200,7 +200,7 @@ describe("a materialized view", () => {
     );
   });
 
-  it("starts at the catalog's index, also if that has moved without a change of the instances", async () => {
+  it("a new materialized view starts at the catalog's index, even if it rose without an instance change", async () => {
     const client = clientWith();
     await client.apply(register("n1", { connectNative: true }));
     await client.lookUp({ through: "connect" });
@@ -209,7 +209,7 @@ describe("a materialized view", () => {
     assert.equal((await client.lookUp(query))?.meta.index, client.catalog.evaluate(query).index);
   });
 
-  it("leaves consistent reads, other datacenters and queries that need other tables to the servers", async () => {
+  it("HealthViews does not serve consistent, cross-datacenter, near, merged-config or ingress queries", async () => {
     const client = clientWith();
     await client.apply(register("n1", {}));
     await client.lookUp();
@@ -219,7 +219,7 @@ describe("a materialized view", () => {
       assert.equal(client.start(query, "stale", { minIndex: 1 }), undefined);
   });
 
-  it("is not started by a single read, and not kept for a name without instances", async () => {
+  it("HealthViews starts no view for a single read and keeps none for a service without instances", async () => {
     const client = clientWith();
     assert.equal(client.start({}, "stale"), undefined);
     assert.deepEqual((await client.lookUp())?.rendered.instances, []);
@@ -227,7 +227,7 @@ describe("a materialized view", () => {
     assert.deepEqual([client.views.counts.views, client.sent.streams], [0, 0]);
   });
 
-  it("ends after five minutes without readers, and leaves no timer on either side", async () => {
+  it("a materialized view closes after five idle minutes and leaves no stream or timer", async () => {
     const client = clientWith();
     await client.apply(register("n1", {}));
     await client.lookUp();
@@ -240,14 +240,14 @@ describe("a materialized view", () => {
     );
   });
 
-  it("leaves a watcher to the servers that has seen a later index than the view", async () => {
+  it("HealthViews sends a blocking query to the servers when its index is ahead of the view", async () => {
     const client = clientWith();
     await client.apply(register("n1", {}));
     await Promise.all([client.start({}, "stale", { minIndex: 7 }), client.settled()]);
     assert.deepEqual(client.sent.calls, ["Health.Subscribe", "Health.ServiceNodes 7"]);
   });
 
-  it("hands its watchers to a server when gossip reports its own as failed", async () => {
+  it("HealthViews falls back to a blocking RPC when gossip reports the subscribed server as failed", async () => {
     const client = clientWith();
     await client.apply(register("n1", {}));
     const watcher = client.start({}, "stale", { minIndex: 1 });
@@ -258,8 +258,8 @@ describe("a materialized view", () => {
   });
 });
 
-describe("the views of a client agent", () => {
-  it("share one rendering among tokens that see the same instances", async () => {
+describe("HealthViews", () => {
+  it("HealthViews shares one encoded response among tokens that see the same instances", async () => {
     const client = clientWith();
     await client.apply(...instancesOf("web", 200));
     const minIndex = client.catalog.lastIndex;
@@ -273,7 +273,7 @@ describe("the views of a client agent", () => {
     assert.deepEqual([client.sent.streams, new Set(answers.map((answer) => answer?.rendered)).size], [3, 1]);
   });
 
-  it("show another token no change that is later than the server's check of that token", async () => {
+  it("HealthViews does not serve another token from a view newer than the server's check of that token", async () => {
     const changes = [register("n2", {})];
     const client = clientWith({ meanwhile: (): Promise<void> => client.apply(...changes.splice(0)) });
     await client.apply(register("n1", {}));
@@ -284,7 +284,7 @@ describe("the views of a client agent", () => {
     assert.deepEqual(client.sent.calls, ["Health.ServiceIndex"]);
   });
 
-  it("count the memory of an instance once, however many tokens see it", async () => {
+  it("HealthViews counts an instance's memory once, however many tokens see it", async () => {
     const client = clientWith();
     await client.apply(...instancesOf("web", 10));
     const bytes = [];
@@ -298,7 +298,7 @@ describe("the views of a client agent", () => {
     assert.equal(client.views.counts.bytes, 0);
   });
 
-  it("render different queries of one service side by side", async () => {
+  it("HealthViews encodes a fast response without waiting for a slow one of the same service", async () => {
     const client = clientWith();
     await client.apply(...instancesOf("web", 200));
     await client.lookUp();
@@ -318,7 +318,7 @@ describe("the views of a client agent", () => {
     assert.deepEqual(order, ["short", "long"]);
   });
 
-  it("make room by ending the least recently used one, but never one with a watcher", async () => {
+  it("HealthViews evicts the least recently used view, but never one with a blocking query", async () => {
     const client = clientWith({ limits: { viewsMax: 2, bytesMax: 1e6 } });
     await client.apply(...["a", "b", "c"].flatMap((service) => instancesOf(service, 1)));
     for (const service of ["a", "b", "a", "c", "a"]) {
@@ -332,7 +332,7 @@ describe("the views of a client agent", () => {
     assert.equal(await client.lookUp({ service: "b" }), undefined);
   });
 
-  it("leave a service to the servers that does not fit into their memory", async () => {
+  it("HealthViews falls back to the servers for a service that exceeds its memory limit", async () => {
     const client = clientWith({ limits: { viewsMax: 2, bytesMax: 10_000 } });
     await client.apply(...instancesOf("web", 100));
     assert.equal((await client.lookUp())?.rendered.instances.length, 100);
@@ -340,7 +340,7 @@ describe("the views of a client agent", () => {
     assert.equal(await client.lookUp(), undefined);
   });
 
-  it("do not ask a server that lacks the method again for five minutes", async () => {
+  it("HealthViews waits five minutes to retry when a server lacks Health.Subscribe", async () => {
     const client = clientWith({ error: new AgentError("unknown-method", { message: "rpc: can't find method" }) });
     await client.lookUp();
     await client.clock.advance(299_000);
@@ -349,19 +349,19 @@ describe("the views of a client agent", () => {
     assert.notEqual(await client.lookUp(), undefined);
   });
 
-  it("go on after one token was denied", async () => {
+  it("HealthViews stays enabled after a subscription's token is denied", async () => {
     const client = clientWith({ error: new AgentError("permission-denied", { message: "ACL not found" }) });
     await client.lookUp();
     assert.notEqual(await client.lookUp(), undefined);
   });
 });
 
-describe("a server", () => {
-  it("refuses a subscription on a connection that would not tell it when the caller has gone", async () => {
+describe("Health.Subscribe", () => {
+  it("Health.Subscribe rejects a connection without yamux", async () => {
     await assert.rejects(clientWith().serve("Health.Subscribe", { ServiceName: "web" }, {}), /without yamux/);
   });
 
-  it("lets go of a subscriber that reads too slowly, although its stream stays open", async () => {
+  it("Health.Subscribe drops a subscriber that reads too slowly and removes its listeners", async () => {
     const client = clientWith();
     const listeners = new Set<unknown>();
     const cancel = {

@@ -166,7 +166,7 @@ const page = (key: string) => ({
 const methodsOf = (served: ServedCatalog) => served.calls.splice(0);
 
 describe("a client agent's store", () => {
-  it("answers every query as the server does", async () => {
+  it("a client agent's store returns the same results and indexes as the server's catalog", async () => {
     const { served, store, settle } = await pair();
     for (const query of queries) {
       const expected = served.catalog.evaluate(query);
@@ -177,7 +177,7 @@ describe("a client agent's store", () => {
     }
   });
 
-  it("answers instances as the server does, but for the node's own indexes, which do not travel", async () => {
+  it("a client agent's store returns instances without node indexes, and looks up by address", async () => {
     const { served, store, settle } = await pair();
     const unapplied = { createIndex: 0, modifyIndex: 0 };
     const { answer } = await settle(
@@ -201,7 +201,7 @@ describe("a client agent's store", () => {
     );
   });
 
-  it("asks for a dump in one call, and gets what the server has, but for a node's datacenter and indexes", async () => {
+  it("a client agent's store fetches a node or service dump in one RPC", async () => {
     const { served, store, settle } = await pair();
     const withoutRest = (found: Answers["nodeDump"]) =>
       found.map(({ node: { id, node, address, taggedAddresses, meta }, services, checks }) => ({
@@ -219,7 +219,7 @@ describe("a client agent's store", () => {
     assert.deepEqual(methodsOf(served), ["Internal.NodeDump", "Internal.NodeInfo", "Internal.ServiceDump"]);
   });
 
-  it("writes what the server would have been asked to write", async () => {
+  it("a client agent's store forwards KV, catalog and session writes and returns their results", async () => {
     const { served, store, settle } = await pair();
     const write = (command: Command) => settle(store.write(command));
     const kv = (op: Extract<Command, { kind: "kv" }>["op"]): Command => ({ kind: "kv", op, now: 0 });
@@ -279,7 +279,7 @@ describe("a client agent's store", () => {
     assert.equal(await settle(store.renewSession(id)), false);
   });
 
-  it("sends transactions, and gets their results or errors", async () => {
+  it("a client agent's store forwards transactions and returns their results or errors", async () => {
     const { store, settle } = await pair();
     const kv = (verb: string, key: string): TxnOp =>
       ({ on: "kv", verb, key, value: utf8("t"), flags: 0, index: 0, session: "" }) as TxnOp;
@@ -321,7 +321,7 @@ describe("a client agent's store", () => {
     assert.deepEqual(failed, { kind: "txn", results: [], errors: [{ opIndex: 0, what: `key "none" doesn't exist` }] });
   });
 
-  it("a refusal of the server comes in its words, with Consul's prefix: of a write as its result", async () => {
+  it('a client agent\'s store prefixes server errors with "rpc error making call"', async () => {
     const { store, settle } = await pair();
     await assert.rejects(settle(store.read({ kind: "nodes", filter: "Foo == 3" }, { consistency: "default" })), {
       code: "rejected",
@@ -337,7 +337,7 @@ describe("a client agent's store", () => {
     assert.deepEqual(result, { kind: "rejected", message: "rpc error making call: missing session" });
   });
 
-  it("knows of leader, peers and datacenters what the server knows", async () => {
+  it("a client agent's store returns the server's leader, peers and datacenters", async () => {
     const { store, settle } = await pair();
     assert.equal(await settle(store.call(leaderCall)), "127.0.0.1:8300");
     assert.deepEqual(await settle(store.call(peersCall)), ["127.0.0.1:8300"]);
@@ -346,7 +346,7 @@ describe("a client agent's store", () => {
 });
 
 describe("blocking queries of a client agent", () => {
-  it("a hundred waiters of one key cost one call, and one change answers all", async () => {
+  it("a client agent serves 100 blocking queries on one key with one RPC", async () => {
     const { served, store, settle } = await pair();
     const first = await settle(store.readShared(page("a/b")));
     methodsOf(served);
@@ -362,7 +362,7 @@ describe("blocking queries of a client agent", () => {
     assert.deepEqual(methodsOf(served), []);
   });
 
-  it("who has seen less than the others is answered at once", async () => {
+  it("a client agent returns a blocking query with an older index at once while others keep waiting", async () => {
     const { served, store, settle } = await pair();
     const { meta } = await settle(store.readShared(page("a/b")));
     void store.readShared(page("a/b"), { minIndex: meta.index, wait: 60_000 });
@@ -371,7 +371,7 @@ describe("blocking queries of a client agent", () => {
     assert.equal(late.meta.index, meta.index);
   });
 
-  it("a wait that ends without news gives what there is: the server's own end of it where one call serves it", async () => {
+  it("a client agent's blocking query returns the unchanged result when its own wait time expires", async () => {
     const { served, store, settle } = await pair();
     const { meta } = await settle(store.readShared(page("a/b")));
     methodsOf(served);
@@ -389,7 +389,7 @@ describe("blocking queries of a client agent", () => {
     assert.ok((await settle(long, 100)).meta.index > meta.index);
   });
 
-  it("the last waiter to give up ends the call at the server", async () => {
+  it("a client agent rejects cancelled blocking queries and still serves later RPCs", async () => {
     const { served, store, settle } = await pair();
     const { meta } = await settle(store.readShared(page("a/b")));
     const controllers = [new AbortController(), new AbortController()];
@@ -408,7 +408,7 @@ describe("blocking queries of a client agent", () => {
     assert.equal(await settle(store.call(leaderCall)), "127.0.0.1:8300");
   });
 
-  it("stopping tells who waits", async () => {
+  it("stopping a client agent's store rejects its pending blocking queries", async () => {
     const { served, store, settle } = await pair();
     const { meta } = await settle(store.readShared(page("a/b")));
     const waiting = store.readShared(page("a/b"), { minIndex: meta.index, wait: 60_000 });
@@ -420,12 +420,12 @@ describe("blocking queries of a client agent", () => {
 });
 
 describe("the servers of a client agent", () => {
-  it("none is known: Consul's words", async () => {
+  it('a client agent without servers fails a read with "No known Consul servers"', async () => {
     const { store, settle } = await pair([]);
     await assert.rejects(settle(store.read({ kind: "nodes" }, { consistency: "stale" })), { message: "No known Consul servers" });
   });
 
-  it("one that does not listen is passed over at once, for reads and writes", async () => {
+  it("a client agent immediately skips a server that refuses connections, for reads and writes", async () => {
     const { served, servers, store, settle } = await pair();
     servers.set([
       { name: "gone", address: { host: "127.0.0.2", port: 8300 } },
@@ -441,7 +441,7 @@ describe("the servers of a client agent", () => {
     assert.ok(served.world.now - start < 1000);
   });
 
-  it("all are gone: the error of the last attempt, after the hold timeout", async () => {
+  it("a client agent returns the last connection error after rpc_hold_timeout if no server is reachable", async () => {
     const { served, servers, store, settle } = await pair([]);
     servers.set([{ name: "gone", address: { host: "127.0.0.2", port: 8300 } }]);
     const start = served.world.now;
@@ -452,7 +452,7 @@ describe("the servers of a client agent", () => {
     assert.ok(took >= 7000 && took < 7600, `${took}`);
   });
 
-  it("without a leader a call is held for 7 s, and goes through when one is found", async () => {
+  it("a client agent holds an RPC for 7s without a leader and completes it once one is elected", async () => {
     const { served, store, settle } = await pair();
     served.leading = false;
     const start = served.world.now;
@@ -467,7 +467,7 @@ describe("the servers of a client agent", () => {
     assert.deepEqual(await settle(held, 1000), { kind: "took", effect: true });
   });
 
-  it("a connection that ends: a read is made again elsewhere, a write is not", async () => {
+  it("a client agent retries a read on another server after a closed connection, but not a write", async () => {
     const served = await servedCatalog();
     const holding = new Map(served.handlers);
     holding.set("KVS.Get", () => new Promise(() => {}));
@@ -492,7 +492,7 @@ describe("the servers of a client agent", () => {
     assert.equal((await served.world.settle(read)).answer, undefined);
   });
 
-  it("every two to three minutes another order is drawn, with a server in front that answers", async () => {
+  it("a client agent rebalances within three minutes to a server that responds to Status.Ping", async () => {
     const { served, servers, lines } = await pair();
     servers.set([
       { name: "gone", address: { host: "127.0.0.2", port: 8300 } },

@@ -48,8 +48,8 @@ function heard(change: Partial<UserEvent>): Uint8Array {
   return encodeUserEvent({ ...plain, id, version: 1, time: 0, ...change });
 }
 
-describe("a filter that takes too long", () => {
-  it("leaves the event out, and the log tells why", () => {
+describe("an expensive user event filter", () => {
+  it("Events.receive drops an event and logs an error when its filter is too expensive", () => {
     const { events, lines } = createEvents("x".repeat(5_000_000));
     events.receive(heard({ serviceFilter: "(a|x)*~|[a-z]+[0-9]" }), 1);
     assert.deepEqual(events.list(), []);
@@ -59,7 +59,7 @@ describe("a filter that takes too long", () => {
 
 describe("the payload of a user event", () => {
   for (const name of ["098-consul-event-deploy", "099-consul-event-plain", "100-consul-event-rexec"])
-    it(`${name}: what Consul wrote is read, and written again to the byte`, () => {
+    it(`Consul's user event payload ${name} decodes and re-encodes to the same bytes`, () => {
       const vector = JSON.parse(readFileSync(join(process.env["TEST_ROOT"] as string, `tests/vectors/${name}.json`), "utf8"));
       const { inner } = vector.decoded;
       const told = inner.serf.body.Payload.consulUserEvent;
@@ -83,11 +83,11 @@ describe("the payload of a user event", () => {
       assert.equal(toHex(encodeUserEvent(event)), hex);
     });
 
-  it("an ID that is no UUID is refused: readers make an index of it", () => {
+  it("decodeUserEvent rejects an ID that is not a UUID", () => {
     assert.throws(() => decodeUserEvent(heard({ id: "x" }), 1), Malformed);
   });
 
-  it("random bytes are an event or malformed, and nothing else", () => {
+  it("decodeUserEvent throws only Malformed for random bytes", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         try {
@@ -100,8 +100,8 @@ describe("the payload of a user event", () => {
   });
 });
 
-describe("firing", () => {
-  it("an event gets an ID and goes out under its name, to the datacenter and with the token given", async () => {
+describe("Events.fire", () => {
+  it("Events.fire assigns an ID and sends the event with the given datacenter and token", async () => {
     const { events, sent } = createEvents();
     const fired = await events.fire({ ...plain, payload: utf8("1.2") }, { datacenter: "dc2", token: "t" });
     assert.equal(fired.id, "01010101-0101-4101-8101-010101010101");
@@ -118,7 +118,7 @@ describe("firing", () => {
     ["a broken filter", { nodeFilter: "(" }, "Invalid node filter: error parsing regexp: missing closing ): `(`"],
   ];
   for (const [what, change, message] of refused)
-    it(`${what} is refused in Consul's words, and nothing is sent`, async () => {
+    it(`Events.fire rejects an event with ${what}, using Consul's error message`, async () => {
       const { events, sent } = createEvents();
       await assert.rejects(events.fire({ ...plain, ...change }), (error: AgentError) => {
         assert.deepEqual([error.code, error.message], ["rejected", message]);
@@ -128,7 +128,7 @@ describe("firing", () => {
     });
 });
 
-describe("hearing", () => {
+describe("Events.receive", () => {
   const cases: readonly (readonly [Partial<UserEvent>, boolean])[] = [
     [{}, true],
     [{ nodeFilter: "^web" }, true],
@@ -142,13 +142,13 @@ describe("hearing", () => {
     [{ version: 2 }, true],
   ];
   for (const [change, concerns] of cases)
-    it(`${JSON.stringify(change)} ${concerns ? "concerns" : "does not concern"} web-1 with api-1 tagged v1 and blue`, () => {
+    it(`Events.receive on web-1 with service api-1 ${concerns ? "keeps" : "ignores"} event ${JSON.stringify(change)}`, () => {
       const { events } = createEvents();
       events.receive(heard(change), 3);
       assert.equal(events.list().length, concerns ? 1 : 0);
     });
 
-  it("the last 256 are kept, oldest first, and who follows is called for each", () => {
+  it("Events keeps the last 256 user events, oldest first, and notifies listeners of each", () => {
     const { events } = createEvents();
     let calls = 0;
     const unfollow = events.follow(() => calls++);
@@ -161,7 +161,7 @@ describe("hearing", () => {
     assert.equal(calls, 300);
   });
 
-  it("a list that was handed out stays as it was", () => {
+  it("Events.list returns a list that later events do not change", () => {
     const { events } = createEvents();
     events.receive(heard({}), 1);
     const before = events.list();
@@ -169,14 +169,14 @@ describe("hearing", () => {
     assert.equal(before.length, 1);
   });
 
-  it("what is no event is said in the log and changes nothing", () => {
+  it("Events.receive logs and ignores an undecodable payload", () => {
     const { events, lines } = createEvents();
     events.receive(utf8("nonsense"), 1);
     assert.deepEqual(events.list(), []);
     assert.deepEqual(lines, ["error Failed to decode event"]);
   });
 
-  it("a call for remote execution reaches plugins like any event, but is not kept", () => {
+  it("Events passes a _rexec event to plugins but does not list it", () => {
     const told: string[] = [];
     const { events } = createEvents("api-1", ({ name }) => told.push(name));
     for (const name of ["_rexec", "deploy"]) events.receive(heard({ name }), 1);

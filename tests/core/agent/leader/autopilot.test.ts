@@ -11,24 +11,36 @@ const autopilot = {
   serverStabilizationTime: 10_000,
 };
 
-describe("care for the servers", () => {
+describe("autopilot membership decisions", () => {
   const cases: readonly (readonly [string, string, string, Readonly<Record<string, number>>, string])[] = [
-    ["all is well", "a b c", "a b c", {}, "nothing"],
-    ["a new server learns first", "a b", "a b c", {}, "joined add c?"],
-    ["a client is none", "a b", "a b c:alive:role=node", {}, "nothing"],
-    ["a server with another port moved", "a b", "a b:alive:port=9300", {}, "moved add b"],
-    ["a learner that is not healthy waits", "a b c?", "a b c", {}, "nothing"],
-    ["a learner healthy for 9 s waits", "a b c?", "a b c", { c: 91_000 }, "nothing"],
-    ["a learner healthy for 10 s gets its vote", "a b c?", "a b c", { c: 90_000 }, "stable add c"],
-    ["a read replica joins as a learner", "a b", "a b c:alive:read_replica=1", {}, "joined add c?"],
-    ["a read replica gets no vote", "a b c?", "a b c:alive:read_replica=1", { c: 0 }, "nothing"],
-    ["a voter that is a read replica is demoted", "a b c", "a b c:alive:nonvoter=1", {}, "replica demote c"],
-    ["it keeps its vote when the rest is no quorum", "a b c", "a b:failed c:alive:read_replica=1", {}, "nothing"],
-    ["the only voter keeps its vote", "a", "a:alive:read_replica=1", {}, "nothing"],
-    ["one that left is removed", "a b c", "a b c:left", {}, "left remove c"],
-    ["one that left stays when the rest is no quorum", "a b c", "a b:failed c:left", {}, "nothing"],
-    ["the leader never removes itself", "a b c", "a:left b c", {}, "nothing"],
-    ["one that failed stays for now", "a b c", "a b c:failed", {}, "nothing"],
+    ["autopilot changes nothing when Raft and gossip agree", "a b c", "a b c", {}, "nothing"],
+    ["autopilot adds a new server as a non-voter", "a b", "a b c", {}, "joined add c?"],
+    ["autopilot does not add a client agent to Raft", "a b", "a b c:alive:role=node", {}, "nothing"],
+    ["autopilot updates the address of a server whose port changed", "a b", "a b:alive:port=9300", {}, "moved add b"],
+    ["autopilot does not promote an unhealthy non-voter", "a b c?", "a b c", {}, "nothing"],
+    ["autopilot does not promote a non-voter before server_stabilization_time", "a b c?", "a b c", { c: 91_000 }, "nothing"],
+    [
+      "autopilot promotes a non-voter that was healthy for server_stabilization_time",
+      "a b c?",
+      "a b c",
+      { c: 90_000 },
+      "stable add c",
+    ],
+    ["autopilot adds a read replica as a non-voter", "a b", "a b c:alive:read_replica=1", {}, "joined add c?"],
+    ["autopilot does not promote a read replica", "a b c?", "a b c:alive:read_replica=1", { c: 0 }, "nothing"],
+    ["autopilot demotes a voter that is a read replica", "a b c", "a b c:alive:nonvoter=1", {}, "replica demote c"],
+    [
+      "autopilot does not demote a read replica if that would lose quorum",
+      "a b c",
+      "a b:failed c:alive:read_replica=1",
+      {},
+      "nothing",
+    ],
+    ["autopilot does not demote the only voter", "a", "a:alive:read_replica=1", {}, "nothing"],
+    ["autopilot removes a server that left", "a b c", "a b c:left", {}, "left remove c"],
+    ["autopilot keeps a server that left if its removal would lose quorum", "a b c", "a b:failed c:left", {}, "nothing"],
+    ["autopilot never removes the leader itself", "a b c", "a:left b c", {}, "nothing"],
+    ["autopilot's nextChange does not remove a failed server", "a b c", "a b c:failed", {}, "nothing"],
   ];
   for (const [name, raft, seen, healthy, expected] of cases)
     it(name, () => {
@@ -51,14 +63,14 @@ describe("care for the servers", () => {
       assert.equal(shown, expected);
     });
 
-  it("removes a server whose address a new one has taken", () => {
+  it("autopilot removes a server whose address a new server has taken", () => {
     const [a, b, c] = servers("a b c");
     const group = [a, b, c, { ...c, id: "old" }] as ReturnType<typeof servers>;
     const view = { now: 0, self: "a", datacenter: "dc1", autopilot, healthySince: new Map() };
     assert.deepEqual(nextChange({ ...view, servers: group, members: members("a b c") })?.change, { kind: "remove", id: "old" });
   });
 
-  it("takes in a server without data, or of the same group, and no other", () => {
+  it("autopilot admits only servers without Raft data or from the same cluster", () => {
     assert.equal(belongs([], "c", servers("a b")), true);
     assert.equal(belongs(["a", "b", "c"], "c", servers("a b")), true);
     assert.equal(belongs(["b", "x"], "c", servers("a b")), true);
@@ -69,7 +81,7 @@ describe("care for the servers", () => {
     assert.equal(nextChange({ ...view, servers: servers("a b"), members: members("a b c") }), undefined);
   });
 
-  it("counts a quorum from who is alive", () => {
+  it("leavesQuorum counts only alive servers toward the quorum after a removal", () => {
     const view = (raft: string, seen: string) => ({
       servers: servers(raft),
       members: members(seen),
@@ -95,7 +107,7 @@ describe("care for the servers", () => {
     ["a b c d?", "a b c:failed d", 3, "c - stay"],
   ];
   for (const [raft, seen, minQuorum, expected] of dead)
-    it(`cleans up: ${raft} with ${seen}, min_quorum ${minQuorum}: ${expected}`, () => {
+    it(`deadServers with Raft [${raft}], gossip [${seen}] and min_quorum ${minQuorum} returns ${expected}`, () => {
       const found = deadServers({
         self: "a",
         datacenter: "dc1",

@@ -79,8 +79,8 @@ const withStats = (id: string, stats: RaftStats | undefined): Partial<HealthView
   return { stats: all };
 };
 
-describe("the health of a group", () => {
-  it("where all is well tolerates the loss of what is above a majority", () => {
+describe("computeHealth", () => {
+  it("autopilot health reports a failure tolerance of 1 for three healthy servers", () => {
     const { healthy, failureTolerance, servers } = computeHealth(view());
     assert.deepEqual([healthy, failureTolerance], [true, 1]);
     assert.deepEqual(servers?.[1], {
@@ -100,30 +100,30 @@ describe("the health of a group", () => {
   });
 
   for (const [problem, changes] of [
-    ["has not heard of the leader for too long", withStats("c", { ...well, lastContact: 201 })],
-    ["never heard of the leader", withStats("c", { ...well, lastContact: Number.POSITIVE_INFINITY })],
-    ["is of another term", withStats("c", { ...well, lastTerm: 2 })],
-    ["is too far behind", withStats("c", { ...well, lastIndex: 749 })],
-    ["does not answer", withStats("c", undefined)],
+    ["exceeds last_contact_threshold", withStats("c", { ...well, lastContact: 201 })],
+    ["never had contact with the leader", withStats("c", { ...well, lastContact: Number.POSITIVE_INFINITY })],
+    ["is in another term", withStats("c", { ...well, lastTerm: 2 })],
+    ["exceeds max_trailing_logs", withStats("c", { ...well, lastIndex: 749 })],
+    ["does not respond", withStats("c", undefined)],
     ["failed", { members: [memberOf("a", "alive"), memberOf("b", "alive"), memberOf("c", "failed")] }],
     ["is not known to gossip", { members: [memberOf("a", "alive"), memberOf("b", "alive")] }],
   ] as const)
-    it(`is bad, and tolerates nothing more, where one of three ${problem}`, () => {
+    it(`autopilot health is unhealthy with tolerance 0 if one of three servers ${problem}`, () => {
       const { healthy, failureTolerance, servers } = computeHealth(view(changes));
       assert.deepEqual([healthy, failureTolerance, servers?.map((server) => server.healthy)], [false, 0, [true, true, false]]);
     });
 
-  it("counts servers without a vote for health, not for tolerance", () => {
+  it("autopilot health counts non-voters for health but not for failure tolerance", () => {
     const servers = view().servers.map((server) => ({ ...server, voter: server.id !== "c" }));
     assert.equal(computeHealth(view({ servers })).failureTolerance, 0);
     assert.equal(computeHealth(view({ servers, ...withStats("c", undefined) })).healthy, false);
   });
 
-  it("of a server that is in touch may be older by the time between two heartbeats", () => {
+  it("autopilot health allows a heartbeat grace period on top of last_contact_threshold", () => {
     assert.ok(computeHealth(view({ ...withStats("c", { ...well, lastContact: 900 }), contactGrace: 1000 })).healthy);
   });
 
-  it("says since when, and restarts only where it changes", () => {
+  it("autopilot health resets StableSince only for a server whose health changes", () => {
     const before = computeHealth(view()).servers ?? [];
     const changes = withStats("c", { ...well, lastTerm: 2 });
     const since = (now: number, changed: Partial<HealthView>) =>
@@ -152,8 +152,8 @@ function watchOver(raftStats: (id: string) => Promise<RaftStats>): { readonly cl
   return { clock, watch };
 }
 
-describe("a leader's watch over the health of its group", () => {
-  it("looks at once and then every two seconds, and forgets all when it is no longer the leader", async () => {
+describe("HealthWatch", () => {
+  it("HealthWatch polls the servers at start and every 2s, and clears its state on stop", async () => {
     let asked = 0;
     const { clock, watch } = watchOver(async (id) => {
       asked++;
@@ -173,7 +173,7 @@ describe("a leader's watch over the health of its group", () => {
     assert.deepEqual([asked, clock.pending], [6, 0]);
   });
 
-  it("ignores answers that come after it ended", async () => {
+  it("HealthWatch ignores responses that arrive after stop", async () => {
     let answer: (stats: RaftStats) => void = () => {};
     const { watch } = watchOver(() => new Promise((resolve) => (answer = resolve)));
     watch.start();
@@ -184,16 +184,16 @@ describe("a leader's watch over the health of its group", () => {
   });
 });
 
-describe("what real Consul agents are told", () => {
+describe("the autopilot RPC encoding", () => {
   const health = computeHealth(view(withStats("c", undefined)));
 
-  it("comes back as it was told", () => {
+  it("autopilot health and configuration round-trip through their RPC encoding", () => {
     assert.deepEqual(decodeClusterHealth(unpack(pack(encodeClusterHealth(health)))), health);
     const record = { ...settings, maxTrailingLogs: 2n ** 64n - 1n, lastContactThreshold: 0.001, createIndex: 4, modifyIndex: 9 };
     assert.deepEqual(decodeAutopilot(new Fields(unpack(pack(encodeAutopilot(record))))), record);
   });
 
-  it("and how far a server is, too", async () => {
+  it("Status.RaftStats round-trips the last contact, index and term", async () => {
     for (const lastContact of [0, 12.5, 61_000, Number.POSITIVE_INFINITY]) {
       const stats = { lastContact, lastIndex: 1000, lastTerm: 3 };
       const handlers = new Map(statusHandlers({ cluster: {} as ClusterApi, raftStats: () => stats }));
@@ -202,7 +202,7 @@ describe("what real Consul agents are told", () => {
     }
   });
 
-  it("has times as Go writes them", () => {
+  it("autopilot health encodes StableSince in Go's binary time format", () => {
     const told = (stableSince: number | undefined): string => {
       const [server] = health.servers ?? [];
       assert.ok(server !== undefined);
@@ -217,7 +217,7 @@ describe("what real Consul agents are told", () => {
     assert.equal(Math.floor((decodeClusterHealth(answer as never).servers?.[0]?.stableSince ?? 0) / 1000), 1_795_192_687);
   });
 
-  it("that is malformed is refused as such", () => {
+  it("decodeClusterHealth throws only Malformed for random bytes", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
         try {
@@ -230,8 +230,8 @@ describe("what real Consul agents are told", () => {
   });
 });
 
-describe("the settings in the catalog", () => {
-  it("are replaced as a whole, in any case or where they are of the index that is named", () => {
+describe("the autopilot configuration in the catalog", () => {
+  it("the catalog replaces the autopilot configuration unconditionally or by check-and-set", () => {
     const catalog = new Catalog();
     const set = (index: number, expected: number | undefined, minQuorum: number) =>
       catalog.apply(index, { kind: "autopilot", settings: { ...settings, minQuorum }, index: expected });
@@ -244,7 +244,7 @@ describe("the settings in the catalog", () => {
     assert.deepEqual(catalog.autopilot, { ...settings, minQuorum: 4, createIndex: 4, modifyIndex: 7 });
   });
 
-  it("are part of a snapshot, and of the state's hash", () => {
+  it("the autopilot configuration is part of catalog snapshots and the state hash", () => {
     const catalog = new Catalog();
     catalog.apply(1, { kind: "barrier" });
     const empty = catalog.hash();

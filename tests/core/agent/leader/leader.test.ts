@@ -44,8 +44,8 @@ function world() {
 
 const late = new AgentError("timeout", { message: "timed out waiting for the entry to be committed" });
 
-describe("a server that begins to lead", () => {
-  it("tries again when its barrier was not committed in time, since it leads in Raft all the while", async () => {
+describe("a new leader", () => {
+  it("a new leader retries its barrier after a commit timeout", async () => {
     const { clock, leader, failures, seen, establish } = world();
     failures.push(late, late);
     const established = establish();
@@ -58,7 +58,7 @@ describe("a server that begins to lead", () => {
     assert.deepEqual(seen, { leading: 1, announced: 1, looks: 1 });
   });
 
-  it("manages the members although its first words failed, and begins only once", async () => {
+  it("a new leader retries a failed write after the barrier and starts its routines only once", async () => {
     const { clock, leader, failures, seen, establish, written } = world();
     failures.push(undefined, late);
     const established = establish();
@@ -72,7 +72,7 @@ describe("a server that begins to lead", () => {
     assert.equal(seen.looks, 2);
   });
 
-  it("and loses it before it was established leaves nothing behind", async () => {
+  it("a leader that resigns before it is established leaves no timer", async () => {
     const { clock, leader, failures, seen, establish } = world();
     failures.push(late);
     const established = establish();
@@ -83,7 +83,7 @@ describe("a server that begins to lead", () => {
     assert.equal(seen.leading, 0);
   });
 
-  it("again, while it still looks at the members for its last term, has one timer for that", async () => {
+  it("a leader that is re-elected during a member reconciliation runs only one reconciliation timer", async () => {
     const { clock, leader, seen, establish } = world();
     await establish();
     // Leadership goes and comes back while a poll is under way.
@@ -96,7 +96,7 @@ describe("a server that begins to lead", () => {
     assert.equal(seen.looks, looks + 1);
   });
 
-  it("renews a session by any spelling of its ID", async () => {
+  it("the leader renews a session by its ID in upper case", async () => {
     const { clock, catalog, sessions, write, establish } = world();
     await establish();
     const id = "5e7a2c1e-0000-4000-8000-00000000000a";
@@ -112,7 +112,7 @@ describe("a server that begins to lead", () => {
     assert.equal(catalog.evaluate({ kind: "sessions" }).answer.length, 0);
   });
 
-  it("discards a restore that the server which began it does not go on with", async () => {
+  it("the leader discards a restore that makes no progress for a minute, and retries on failure", async () => {
     const { clock, leader, failures, establish, write, catalog } = world();
     await establish();
     await write({ kind: "restoreBegin", id: "r1" });

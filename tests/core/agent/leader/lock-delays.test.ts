@@ -36,7 +36,7 @@ function server() {
 }
 
 describe("a lock-delay", () => {
-  it("lasts its duration, and a minute at most, whatever the wall clock does", async () => {
+  it("a lock-delay lasts its duration, at most one minute, regardless of wall clock jumps", async () => {
     const { clock, timers, loseLock, leftAfter } = server();
     timers.start();
     for (const duration of [0, 15_000, 999_000]) loseLock(duration);
@@ -46,7 +46,7 @@ describe("a lock-delay", () => {
     assert.deepEqual([await leftAfter(44_999), await leftAfter(1)], [1, 0]);
   });
 
-  it("is not lengthened by any number of changes of leadership", async () => {
+  it("a lock-delay is not extended by leadership changes", async () => {
     const { timers, loseLock, leftAfter } = server();
     loseLock(15_000);
     for (let second = 0; second < 14; second++) {
@@ -57,7 +57,7 @@ describe("a lock-delay", () => {
     assert.equal(await leftAfter(1000), 0);
   });
 
-  it("lasts its whole duration again if it comes from a snapshot", async () => {
+  it("a lock-delay restored from a snapshot lasts its full duration again", async () => {
     const { catalog, timers, loseLock, leftAfter } = server();
     loseLock(15_000);
     const parts = [...catalog.snapshot()];
@@ -69,7 +69,7 @@ describe("a lock-delay", () => {
     assert.deepEqual([await leftAfter(14_999), await leftAfter(1)], [1, 0]);
   });
 
-  it("ends with a thousand others when the log can be written again", async () => {
+  it("1,000 overdue lock-delays all end once Raft writes succeed again", async () => {
     const { timers, log, loseLock, leftAfter } = server();
     timers.start();
     for (let count = 0; count < 1000; count++) loseLock(15_000);

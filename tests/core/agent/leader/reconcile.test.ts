@@ -59,8 +59,8 @@ function client(name: string, id: number, more: Partial<Member> = {}): Member {
   return { name, address: "10.0.0.1", port: 8301, tags, status: "alive", ...versions, ...more };
 }
 
-describe("what a leader says of the members", () => {
-  it("a node that gossip has forgotten while nobody led goes, but not before all had time to come back", async () => {
+describe("member reconciliation", () => {
+  it("a new leader deregisters a node that is missing from gossip after a 10s grace period", async () => {
     const { clock, reconciliation, members, health, establish } = world();
     members.push(client("a", 1), client("b", 2));
     await establish();
@@ -74,7 +74,7 @@ describe("what a leader says of the members", () => {
     assert.deepEqual(health(), ["a passing 1"]);
   });
 
-  it("a node of the snapshot with which the cluster began stays while it may still be looking for the servers", async () => {
+  it("reconciliation keeps a node missing from gossip while the initial restore awaits members", async () => {
     const { clock, reconciliation, members, initialRestore, health, establish } = world();
     members.push(client("a", 1));
     await establish();
@@ -89,7 +89,7 @@ describe("what a leader says of the members", () => {
     assert.deepEqual(health(), []);
   });
 
-  it("a node that comes back between two polls stays", async () => {
+  it("reconciliation keeps a node that rejoins between two passes", async () => {
     const { clock, members, health, reconciliation, establish } = world();
     members.push(client("a", 1));
     await establish();
@@ -102,7 +102,7 @@ describe("what a leader says of the members", () => {
   });
 
   for (const before of ["failed", "alive"] as const) {
-    it(`a name belongs to the agent that gossip has under it, also when the one before was ${before}`, async () => {
+    it(`reconciliation gives a node name to a member with a new ID when the old one was ${before}`, async () => {
       const { catalog, reconciliation, members, health, establish } = world();
       members.push(client("a", 1));
       await establish();
@@ -115,7 +115,7 @@ describe("what a leader says of the members", () => {
     });
   }
 
-  it("a member that moved is found where it is", async () => {
+  it("reconciliation updates the address of a member that moved", async () => {
     const { catalog, reconciliation, members, establish } = world();
     members.push(client("a", 1));
     await establish();
@@ -123,7 +123,7 @@ describe("what a leader says of the members", () => {
     assert.equal(catalog.evaluate({ kind: "nodeServices", node: "a" }).answer?.node.address, "10.0.0.2");
   });
 
-  it("the last word counts when a member comes back and fails again before the log has the first", async () => {
+  it("reconciliation records the latest status when a member flaps before the first write commits", async () => {
     const { clock, reconciliation, members, disk, health, establish } = world();
     members.push(client("a", 1, { status: "failed" }));
     await establish();
@@ -137,7 +137,7 @@ describe("what a leader says of the members", () => {
     assert.deepEqual(health(), ["a critical 1"]);
   });
 
-  it("a pass over all members does not undo what happened since it began", async () => {
+  it("a full reconciliation pass does not undo a member failure that happens during it", async () => {
     const { clock, reconciliation, members, disk, health, establish } = world();
     members.push(client("a", 1), client("b", 2), client("c", 3));
     await establish();
@@ -156,7 +156,7 @@ describe("what a leader says of the members", () => {
   });
 });
 
-describe("a leader that hears what any holder of the gossip key can say", () => {
+describe("member reconciliation with forged gossip", () => {
   const pg = { address: "10.9.9.9", service: serviceFields("pg") };
   const ofAgent = { id: idEndingIn(1), nodeMeta: { "consul-network-segment": "" } };
   const nodeOf = (catalog: Catalog, node: string) => catalog.evaluate<"nodeServices">({ kind: "nodeServices", node }).answer;
@@ -169,7 +169,7 @@ describe("a leader that hears what any holder of the gossip key can say", () => 
     ["its name, ID and address", client("rds", 1, { address: pg.address })],
   ] as const;
   for (const [claimed, member] of claims)
-    it(`leaves an external node alone when a member claims ${claimed}`, async () => {
+    it(`reconciliation leaves an external node unchanged when a member claims ${claimed}`, async () => {
       const { clock, catalog, reconciliation, write, health, establish } = world();
       await write(registration("rds", { ...pg, id: idEndingIn(1) }));
       const before = nodeOf(catalog, "rds");
@@ -180,7 +180,7 @@ describe("a leader that hears what any holder of the gossip key can say", () => 
       assert.deepEqual([nodeOf(catalog, "rds"), health()], [before, []]);
     });
 
-  it("watches a formerly external node once an agent has registered it", async () => {
+  it("reconciliation adds serfHealth to a formerly external node once an agent registers it", async () => {
     const { clock, members, write, health, establish } = world();
     await write(registration("rds", pg));
     members.push(client("rds", 1));
@@ -195,7 +195,7 @@ describe("a leader that hears what any holder of the gossip key can say", () => 
     ["failed", "A", 1],
     ["alive", "a", 2],
   ] as const)
-    it(`moves the services of a node that was ${before} only when the agent ${name} with ID ${id} registers`, async () => {
+    it(`reconciliation moves a node (${before}) with services only after agent ${name} with ID ${id} registers`, async () => {
       const { clock, catalog, reconciliation, write, health, establish } = world();
       await write(registration("a", { ...pg, ...ofAgent }));
       await establish();
@@ -213,7 +213,7 @@ describe("a leader that hears what any holder of the gossip key can say", () => 
     ["ID", client("b", 1)],
   ] as const)
     for (const status of ["left", "failed"] as const)
-      it(`lets no member keep the ${claimed} of a client that refutes having ${status}`, async () => {
+      it(`reconciliation lets no other member keep the ${claimed} of a client that refutes having ${status}`, async () => {
         const { clock, reconciliation, members, write, health, establish } = world();
         const register = () => write(registration("a", { ...ofAgent, address: "10.0.0.1" }));
         await register();
@@ -228,7 +228,7 @@ describe("a leader that hears what any holder of the gossip key can say", () => 
         assert.deepEqual(health(), ["a passing 1"]);
       });
 
-  it("lets no member keep the ID of a client under the name of a failed agent", async () => {
+  it("reconciliation lets no member keep a client's node ID under a failed agent's name", async () => {
     const { reconciliation, members, write, health, establish } = world();
     await write(registration("b", { ...ofAgent, id: idEndingIn(2) }));
     await establish();
@@ -238,7 +238,7 @@ describe("a leader that hears what any holder of the gossip key can say", () => 
     assert.deepEqual(health(), []);
   });
 
-  it("registers the service consul only when a connection confirms the role of a server", async () => {
+  it("reconciliation registers the consul service only after a connection confirms the server role", async () => {
     const { clock, catalog, members, connected, establish } = world();
     members.push(client("a", 1, { tags: { role: "consul", dc: "dc1", id: idEndingIn(1), port: "8300" } }));
     await establish();

@@ -37,7 +37,7 @@ function timers(destroy: (id: string, at: number) => Promise<void>, cost = 0) {
 }
 
 describe("a session with a TTL", () => {
-  it("ends at twice its TTL after it was last renewed", async () => {
+  it("a session expires twice its TTL after its last renewal", async () => {
     const ended: string[] = [];
     const { sessions, until } = timers(async (id, at) => void ended.push(`${id} ${at}`));
     sessions.add({ id: "a", ttl: "100" });
@@ -48,7 +48,7 @@ describe("a session with a TTL", () => {
     assert.deepEqual(ended, ["a 350"]);
   });
 
-  it("ends in its turn, however many there are and whichever were renewed", async () => {
+  it("SessionTimers expires 20,000 sessions in deadline order, including renewed ones", async () => {
     const ended: string[] = [];
     const { sessions, until } = timers(async (id) => {
       ended.push(id);
@@ -68,7 +68,7 @@ describe("a session with a TTL", () => {
     assert.equal(sessions.size, 0);
   });
 
-  it("that ends with thousands of others does so in several turns", async () => {
+  it("SessionTimers yields to the event loop when 10,000 sessions expire at once", async () => {
     const { sessions, until, turns } = timers(async (id) => sessions.remove(id), 0.001);
     for (let at = 0; at < 10_000; at++) sessions.add({ id: `s${at}`, ttl: "100" });
     await until(10_000);
@@ -76,14 +76,14 @@ describe("a session with a TTL", () => {
     assert.ok(turns() > 3, `${turns()} turns`);
   });
 
-  it("cannot be renewed any more once its end was proposed", async () => {
+  it("a session cannot be renewed once its expiry has been proposed", async () => {
     const { sessions, until } = timers(() => new Promise(() => {}));
     sessions.add({ id: "a", ttl: "100" });
     await until(201);
     assert.equal(sessions.renew("a"), false);
   });
 
-  it("whose destruction keeps failing is tried once a minute, and cannot be renewed", async () => {
+  it("SessionTimers retries a failing session destroy once a minute and rejects renewals", async () => {
     let attempts = 0;
     const { sessions, until } = timers(() => {
       attempts++;

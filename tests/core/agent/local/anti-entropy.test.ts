@@ -106,12 +106,12 @@ async function running(seed: (state: LocalState, catalog: FakeCatalog) => void =
 }
 
 describe("anti-entropy", () => {
-  it("registers the node at start when there is nothing else", async () => {
+  it("anti-entropy registers the node at start even without services or checks", async () => {
     const { catalog } = await running();
     assert.deepEqual(catalog.told, ["register node"]);
   });
 
-  it("sends a service and its checks together, at once", async () => {
+  it("anti-entropy immediately registers a service and its checks in one command", async () => {
     const { state, catalog } = await running();
     state.setService(service("web"), "");
     state.setCheck(check("web-http", { serviceId: "web" }), "");
@@ -121,14 +121,14 @@ describe("anti-entropy", () => {
     assert.equal(state.services.get("web")?.inSync, true);
   });
 
-  it("sends checks that have the same token in one command", async () => {
+  it("anti-entropy batches checks with the same token into one command", async () => {
     const { state, catalog } = await running();
     for (const [id, token] of Object.entries({ a: "one", b: "other", c: "one" })) state.setCheck(check(id), token);
     await settle();
     assert.deepEqual(catalog.told.slice(1), ["register check a + check c", "register check b"]);
   });
 
-  it("splits checks with long outputs among commands", async () => {
+  it("anti-entropy splits checks with long outputs across commands", async () => {
     const { state, catalog } = await running();
     for (const id of "abc") state.setCheck(check(id, { output: "x".repeat(12_000) }), "");
     await settle();
@@ -136,7 +136,7 @@ describe("anti-entropy", () => {
   });
 
   for (const code of ["permission-denied", "rejected"] as const)
-    it(`a check that is ${code} keeps no other check of its command back`, async () => {
+    it(`anti-entropy syncs the other checks of a batch when one fails with ${code}`, async () => {
       const { state, catalog } = await running();
       const write = catalog.write.bind(catalog);
       catalog.write = (command) =>
@@ -146,7 +146,7 @@ describe("anti-entropy", () => {
       assert.deepEqual([...catalog.checks.keys()], ["first", "last"]);
     });
 
-  it("has up to eight services on their way at a time", async () => {
+  it("anti-entropy has at most eight service registrations in flight", async () => {
     const { state, catalog } = await running();
     const write = catalog.write.bind(catalog);
     const held: (() => void)[] = [];
@@ -160,7 +160,7 @@ describe("anti-entropy", () => {
     assert.equal(catalog.services.size, 10);
   });
 
-  it("does not try all its services while it knows no server", async () => {
+  it("anti-entropy stops after the first eight services when no server is known", async () => {
     const { state, catalog } = await running();
     let calls = 0;
     catalog.write = async () => {
@@ -172,7 +172,7 @@ describe("anti-entropy", () => {
     assert.equal(calls, 8);
   });
 
-  it("does not send a service again for fields that the servers drop, until other servers appear", async () => {
+  it("anti-entropy resends a service whose fields the servers drop only on a forced full sync", async () => {
     const web = { ...service("web"), proxy: { DestinationServiceName: "db" } };
     const { clock, catalog, sync } = await running((state) =>
       state.setService({ ...web, socketPath: "/run/web", proxy: { ...web.proxy, Mode: "transparent" } }, ""),
@@ -186,7 +186,7 @@ describe("anti-entropy", () => {
     assert.equal(sent(), 2);
   });
 
-  it("removes from the catalog what it does not know, but never `consul` and `serfHealth`", async () => {
+  it("anti-entropy deregisters unknown services and checks, except `consul` and `serfHealth`", async () => {
     const { catalog } = await running((_state, theirs) => {
       const indexes = { createIndex: 1, modifyIndex: 1 };
       for (const id of ["consul", "stale"]) theirs.services.set(id, { ...service(id), node: "n1", ...indexes });
@@ -196,7 +196,7 @@ describe("anti-entropy", () => {
     assert.deepEqual(catalog.told, ["register node", "deregister stale", "deregister old"]);
   });
 
-  it("fixes within two minutes what somebody else changed in the catalog", async () => {
+  it("anti-entropy restores a service deleted from the catalog within two minutes", async () => {
     const { clock, state, catalog } = await running();
     state.setService(service("web"), "");
     await settle();
@@ -205,7 +205,7 @@ describe("anti-entropy", () => {
     assert.ok(catalog.services.has("web"));
   });
 
-  it("says nothing when everything agrees", async () => {
+  it("anti-entropy writes nothing while the catalog is in sync", async () => {
     const { clock, state, catalog } = await running();
     state.setService(service("web", { meta: { a: "1", b: "2" } }), "");
     await settle();
@@ -214,7 +214,7 @@ describe("anti-entropy", () => {
     assert.equal(catalog.told.length, told);
   });
 
-  it("tries again after a failure, sooner than the next full pass", async () => {
+  it("anti-entropy retries a failed sync within 30s", async () => {
     const { clock, state, catalog } = await running();
     catalog.broken = true;
     state.setService(service("web"), "");
@@ -225,7 +225,7 @@ describe("anti-entropy", () => {
     assert.ok(catalog.services.has("web"));
   });
 
-  it("takes over tags that were changed in the catalog where enableTagOverride allows it", async () => {
+  it("anti-entropy adopts the catalog's tags for a service with enable_tag_override", async () => {
     const { clock, state, catalog } = await running();
     state.setService(service("db", { tags: ["replica"], enableTagOverride: true }), "");
     await settle();
@@ -235,7 +235,7 @@ describe("anti-entropy", () => {
     assert.deepEqual(catalog.services.get("db")?.tags, ["primary"]);
   });
 
-  it("keeps an output that changed alone to itself until it is flushed", async () => {
+  it("anti-entropy defers an output-only check change until it is flushed", async () => {
     const { state, catalog } = await running();
     state.setCheck(check("disk", { output: "1 %" }), "");
     await settle();
@@ -248,7 +248,7 @@ describe("anti-entropy", () => {
     assert.equal(catalog.checks.get("disk")?.output, "2 %");
   });
 
-  it("sends the output of a first failure at once, although the status stays critical", async () => {
+  it("anti-entropy syncs the output of a check's first failure at once, though the status stays critical", async () => {
     const { state, catalog } = await running();
     state.untestedChecks.add("disk");
     state.setCheck(check("disk", { status: "critical", output: "" }), "");
@@ -259,7 +259,7 @@ describe("anti-entropy", () => {
     assert.equal(state.updateCheck("disk", "critical", "still full"), "later");
   });
 
-  it("a change made while its service is on the way is sent too", async () => {
+  it("anti-entropy syncs a change made while the service's registration is in flight", async () => {
     const { state, catalog } = await running();
     state.setService(service("web"), "");
     await Promise.resolve();
@@ -269,7 +269,7 @@ describe("anti-entropy", () => {
     assert.equal(state.services.get("web")?.inSync, true);
   });
 
-  it("a service that is registered while others are on the way goes with its check, never the check before it", async () => {
+  it("anti-entropy sends a service added during a sync together with its check", async () => {
     const { state, catalog } = await running((local) => local.setService(service("first"), ""));
     const write = catalog.write.bind(catalog);
     let late = true;
@@ -286,7 +286,7 @@ describe("anti-entropy", () => {
     assert.deepEqual(catalog.told.slice(-2), ["register service again", "register service late + check service:late"]);
   });
 
-  it("compares everything in time also when something changes all the while", async () => {
+  it("anti-entropy runs its periodic full sync despite continuous local changes", async () => {
     const { clock, state, catalog } = await running();
     state.setService(service("web"), "");
     await settle();
@@ -298,7 +298,7 @@ describe("anti-entropy", () => {
     assert.ok(catalog.services.has("web"));
   });
 
-  it("a service that the catalog refuses keeps no other back", async () => {
+  it("anti-entropy syncs other services and checks when the catalog rejects one service", async () => {
     const { state, catalog } = await running((_state, theirs) => {
       theirs.refused = "bad";
     });
@@ -309,7 +309,7 @@ describe("anti-entropy", () => {
     assert.ok(catalog.checks.has("disk"));
   });
 
-  it("tells nothing while registrations are replaced, so that none is gone for a moment", async () => {
+  it("anti-entropy writes nothing for registrations that are removed and re-added while it is paused", async () => {
     const { state, catalog, sync } = await running();
     for (const id of ["a", "b"]) {
       state.setService(service(id), "");
@@ -334,7 +334,7 @@ describe("anti-entropy", () => {
     assert.deepEqual(catalog.told.slice(told), []);
   });
 
-  it("what was on its way when registrations are replaced is looked at again", async () => {
+  it("anti-entropy drops a queued deregistration when the service is re-added during a pause", async () => {
     const { state, catalog, sync } = await running();
     for (const id of ["a", "b"]) state.setService(service(id), "");
     await settle();
@@ -356,7 +356,7 @@ describe("anti-entropy", () => {
     assert.ok(!catalog.told.includes("deregister b"));
   });
 
-  it("agents of a large cluster do not all ask a new leader at once", async () => {
+  it("anti-entropy staggers a requested full sync in a large cluster", async () => {
     const { clock, catalog, sync } = await running(undefined, 1000);
     catalog.node = undefined;
     sync.syncFull();
@@ -366,7 +366,7 @@ describe("anti-entropy", () => {
     assert.ok(catalog.node !== undefined);
   });
 
-  it("says nothing more once it has stopped, also of what it was about to say", async () => {
+  it("anti-entropy sends no queued write after stop", async () => {
     const { state, catalog, sync } = await running();
     for (const id of ["a", "b"]) state.setService(service(id), "");
     const write = catalog.write.bind(catalog);
@@ -378,14 +378,14 @@ describe("anti-entropy", () => {
     assert.deepEqual([...catalog.services.keys()], ["a"]);
   });
 
-  it("stops without leaving a timer", async () => {
+  it("anti-entropy leaves no timer after stop", async () => {
     const { clock, sync } = await running();
     sync.stop();
     assert.equal(clock.pending, 0);
   });
 });
 
-describe("anti-entropy, after the token of a service has ended,", () => {
+describe("anti-entropy with a revoked service token", () => {
   async function ended(allows: FakeCatalog["allows"] = (_command, token) => token === "agent") {
     const { state, catalog, clock } = await running((state) => {
       state.setService(service("web"), "ended");
@@ -400,20 +400,20 @@ describe("anti-entropy, after the token of a service has ended,", () => {
     return { state, catalog, clock, statusAfter };
   }
 
-  it("reports failures with the agent token, but no recovery", async () => {
+  it("anti-entropy replaces a revoked token with the agent token for check failures, not for recoveries", async () => {
     const { statusAfter } = await ended();
     assert.equal(await statusAfter("warning"), "warning");
     assert.equal(await statusAfter("critical"), "critical");
     assert.equal(await statusAfter("passing"), "critical");
   });
 
-  it("removes a critical service if the servers allow the agent token nothing else", async () => {
+  it("anti-entropy deregisters a critical service with a revoked token if it cannot update the check", async () => {
     const { statusAfter } = await ended(({ kind }, token) => token === "agent" && kind === "deregister");
     assert.equal(await statusAfter("warning"), "passing");
     assert.equal(await statusAfter("critical"), "removed");
   });
 
-  it("removes a deregistered service, even if the agent token may not read it", async () => {
+  it("anti-entropy deregisters a removed service with a revoked token even if the agent token cannot read it", async () => {
     const { state, catalog } = await ended();
     catalog.read = async ({ kind }) => ({ answer: kind === "nodeChecks" ? [] : undefined });
     state.removeService("web");
@@ -422,7 +422,7 @@ describe("anti-entropy, after the token of a service has ended,", () => {
     assert.equal(catalog.services.has("web"), false);
   });
 
-  it("neither fails nor removes a row that another service has taken meanwhile", async () => {
+  it("anti-entropy with a revoked token neither fails nor removes another service that has taken the ID", async () => {
     const { state, catalog, statusAfter } = await ended();
     catalog.services.set("web", { ...service("db"), id: "web", node: "n1", createIndex: 1, modifyIndex: 1 });
     assert.equal(await statusAfter("critical"), "passing");
@@ -431,7 +431,7 @@ describe("anti-entropy, after the token of a service has ended,", () => {
     assert.equal(catalog.services.get("web")?.service, "db");
   });
 
-  it("does not let a denied registration keep the row of a removed service in the catalog", async () => {
+  it("anti-entropy deregisters a removed service even when a denied registration reuses its ID", async () => {
     const { state, catalog, clock } = await ended();
     state.removeService("web");
     state.setService({ ...service("other"), id: "web" }, "ended");
@@ -439,7 +439,7 @@ describe("anti-entropy, after the token of a service has ended,", () => {
     assert.notEqual(catalog.services.get("web")?.service, "web");
   });
 
-  it("lets a check recover once its service has a valid token again", async () => {
+  it("anti-entropy syncs a check's recovery once its service has a valid token again", async () => {
     const { state, catalog, clock, statusAfter } = await ended(
       (command, token) => token === "new" || (token === "agent" && !JSON.stringify(command).includes('"passing"')),
     );
@@ -452,7 +452,7 @@ describe("anti-entropy, after the token of a service has ended,", () => {
     assert.equal(await statusAfter("passing"), "passing");
   });
 
-  it("waits for the first result of a check that has just been loaded", async () => {
+  it("anti-entropy with a revoked token waits for a reloaded check's first result before failing it", async () => {
     const { state, catalog, clock, statusAfter } = await ended();
     state.setService(service("web"), "ended");
     state.untestedChecks.add("alive");
@@ -486,10 +486,10 @@ async function duration(clock: VirtualClock, wait: Promise<void>, meanwhile: () 
   return clock.monotonic() - begun;
 }
 
-describe("a request that waits for anti-entropy", () => {
+describe("AntiEntropy.sent", () => {
   const [web, c] = [[serviceKey("web")], [checkKey("c")]];
 
-  it("is not answered by a write that began before its change", async () => {
+  it("AntiEntropy.sent is not resolved by a write that began before the change", async () => {
     const { clock, state, catalog, sync } = await withSlowCatalog();
     state.setService({ ...service("web"), port: 1 }, "");
     await settle();
@@ -498,7 +498,7 @@ describe("a request that waits for anti-entropy", () => {
     assert.equal(catalog.services.get("web")?.port, 2);
   });
 
-  it("waits for the write of an equal earlier request, and for nothing once that is done", async () => {
+  it("AntiEntropy.sent waits for an in-flight write of its service, and not for other services", async () => {
     const { clock, state, catalog, sync } = await withSlowCatalog();
     state.removeService("web");
     await settle();
@@ -508,7 +508,7 @@ describe("a request that waits for anti-entropy", () => {
     assert.equal(await duration(clock, sync.sent(web)), 0);
   });
 
-  it("is answered although its service and its check change all the time", async () => {
+  it("AntiEntropy.sent resolves although the service and its check change continuously", async () => {
     const { clock, state, catalog, sync } = await withSlowCatalog();
     let changes = 0;
     const change = (): void => {
@@ -520,7 +520,7 @@ describe("a request that waits for anti-entropy", () => {
     assert.equal(catalog.checks.get("c")?.status, "critical");
   });
 
-  it("shares one write with the requests for other checks", async () => {
+  it("AntiEntropy.sent shares one write among waiters for different checks", async () => {
     const { clock, state, catalog, sync } = await withSlowCatalog();
     for (const id of ["x", "y"]) state.setCheck(check(id), "");
     const both = Promise.all(["x", "y"].map((id) => sync.sent([checkKey(id)]))).then(() => {});
@@ -528,7 +528,7 @@ describe("a request that waits for anti-entropy", () => {
     assert.equal(catalog.told.at(-1), "register check x + check y");
   });
 
-  it("is sent next if it comes during a sync that the catalog refuses", async () => {
+  it("AntiEntropy.sent syncs its change right after an in-flight sync that the catalog rejects", async () => {
     const { clock, state, catalog, sync } = await withSlowCatalog();
     catalog.refused = "bad";
     state.setService(service("bad"), "");
@@ -538,7 +538,7 @@ describe("a request that waits for anti-entropy", () => {
     assert.ok(!catalog.services.has("web"));
   });
 
-  it("ends when sending fails, and sends again when it is repeated", async () => {
+  it("AntiEntropy.sent resolves when the write fails, and retries it when called again", async () => {
     const { clock, state, catalog, sync } = await withSlowCatalog();
     catalog.broken = true;
     state.updateCheck("c", "critical", "");
@@ -549,7 +549,7 @@ describe("a request that waits for anti-entropy", () => {
     assert.equal(catalog.checks.get("c")?.status, "critical");
   });
 
-  it("ends after 500 ms if the last sync has failed slowly, as without a leader", async () => {
+  it("AntiEntropy.sent waits only 500ms after the last sync failed slowly", async () => {
     const { clock, state, catalog, sync } = await withSlowCatalog();
     catalog.broken = true;
     catalog.delay = () => new Promise((resolve) => clock.after(7000, resolve));
@@ -558,7 +558,7 @@ describe("a request that waits for anti-entropy", () => {
     assert.equal(await duration(clock, sync.sent(c)), 500);
   });
 
-  it("ends after 8 s if the servers hang, and later ones after 500 ms until a leader appears", async () => {
+  it("AntiEntropy.sent waits 8s for hung servers, then 500ms until a full sync is requested", async () => {
     const { clock, state, catalog, sync } = await withSlowCatalog();
     catalog.delay = () => new Promise(() => {});
     state.updateCheck("c", "critical", "");
@@ -568,7 +568,7 @@ describe("a request that waits for anti-entropy", () => {
     assert.equal(await duration(clock, sync.sent(c)), 8000);
   });
 
-  it("ends after 8 s of real time, also if the process is paused for most of it", async () => {
+  it("AntiEntropy.sent counts a process pause toward its 8s timeout", async () => {
     const { clock, state, catalog, sync } = await withSlowCatalog();
     catalog.delay = () => new Promise(() => {});
     state.updateCheck("c", "critical", "");
@@ -577,7 +577,7 @@ describe("a request that waits for anti-entropy", () => {
     assert.equal(await duration(clock, sent), 1000);
   });
 
-  it("outlasts a pause and the comparison after it", async () => {
+  it("AntiEntropy.sent waits through pausedFor and the full sync after it", async () => {
     const { clock, state, catalog, sync } = await withSlowCatalog();
     void sync.pausedFor(() => new Promise((resolve) => clock.after(1000, resolve)));
     state.updateCheck("c", "critical", "");
@@ -585,7 +585,7 @@ describe("a request that waits for anti-entropy", () => {
     assert.equal(catalog.checks.get("c")?.status, "critical");
   });
 
-  it("ends at once when the agent stops", async () => {
+  it("AntiEntropy.sent resolves immediately on stop", async () => {
     const { clock, state, sync } = await withSlowCatalog();
     state.updateCheck("c", "critical", "");
     const earlier = sync.sent(c);
@@ -599,7 +599,7 @@ describe("a request that waits for anti-entropy", () => {
     );
   });
 
-  it("before the start waits for the first sync, but holds up a start only once", async () => {
+  it("AntiEntropy.sent before start waits 500ms only once, and after start waits for the first sync", async () => {
     const { clock, state, catalog, sync } = await running(undefined, 1, false);
     state.setService(service("web"), "");
     assert.equal(await duration(clock, sync.sent(web)), 500);
@@ -610,8 +610,8 @@ describe("a request that waits for anti-entropy", () => {
   });
 });
 
-describe("news that the catalog may have lost something", () => {
-  it("makes an agent compare at once five times, then every 3 s, and once more after the last", async () => {
+describe("AntiEntropy.syncFull", () => {
+  it("AntiEntropy.syncFull allows a burst of five, then one every 3s, including one after the last call", async () => {
     const { clock, catalog, sync } = await running();
     catalog.comparisons = 0;
     for (let news = 0; news < 300; news++) {

@@ -43,7 +43,7 @@ async function agentOn(disk = new Map<string, Uint8Array>()) {
 }
 
 describe("the central defaults of a proxy", () => {
-  it("yield to its own settings, and leave no trace when they go", async () => {
+  it("central proxy defaults do not override local settings and disappear when deleted", async () => {
     const { answer, config } = await agentOn();
     await answer({ own: 2, a: 1 });
     assert.deepEqual(config(), { own: 1, a: 1 });
@@ -51,7 +51,7 @@ describe("the central defaults of a proxy", () => {
     assert.deepEqual(config(), { own: 1 });
   });
 
-  it("hold up a registration for two seconds at most", async () => {
+  it("fetching central proxy defaults delays a registration by at most 2s", async () => {
     const { central, clock } = await agentOn();
     const isSettled = () => Promise.race([central.settled().then(() => true), settle().then(() => false)]);
     assert.equal(await isSettled(), false);
@@ -59,7 +59,7 @@ describe("the central defaults of a proxy", () => {
     assert.equal(await isSettled(), true);
   });
 
-  it("outlast a reload and a restart without servers, and end with the proxy", async () => {
+  it("central proxy defaults survive a reload and a leaderless restart, and are deleted with the proxy", async () => {
     const { answer, config, state, register, disk, watches } = await agentOn();
     await answer({ a: 1 });
     state.removeService("p");
@@ -74,7 +74,7 @@ describe("the central defaults of a proxy", () => {
     assert.deepEqual([disk.size, watches.size], [0, 0]);
   });
 
-  it("are asked again for another token or another destination", async () => {
+  it("central proxy defaults are refetched when the token or the destination changes", async () => {
     const { central, answer, config, register, tokens, watches } = await agentOn();
     await answer({ a: 1 });
     tokens.set("default", "second");

@@ -31,8 +31,8 @@ function sender(clusterSize: number, write: (command: Command) => Promise<undefi
   return { clock, sent, log, subject };
 }
 
-describe("an agent's coordinate on its way to the servers", () => {
-  it("is sent between 15 and 30 seconds after the start, and again after as long", async () => {
+describe("CoordinateSender", () => {
+  it("CoordinateSender sends the agent's coordinate every 15 to 30 seconds", async () => {
     const { clock, sent, subject } = sender(1);
     subject.start();
     await clock.advance(14_999);
@@ -44,7 +44,7 @@ describe("an agent's coordinate on its way to the servers", () => {
     subject.stop();
   });
 
-  it("comes less often from each agent of a large cluster", async () => {
+  it("CoordinateSender sends less often in a large cluster", async () => {
     const { clock, sent, subject } = sender(6400);
     subject.start();
     await clock.advance(99_999);
@@ -54,7 +54,7 @@ describe("an agent's coordinate on its way to the servers", () => {
     subject.stop();
   });
 
-  it("is tried again when it was refused, and never after the stop", async () => {
+  it("CoordinateSender logs and retries a failed update, and sends nothing after stop", async () => {
     const { clock, sent, log, subject } = sender(1, () => Promise.reject(new Error("No cluster leader")));
     subject.start();
     await clock.advance(60_000);

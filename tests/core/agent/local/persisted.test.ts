@@ -31,8 +31,8 @@ function diskWith(contents: Readonly<Record<string, string>>, { isFull = false }
   };
 }
 
-describe("registrations on the disk", () => {
-  it("under both names are one, of which the newer is kept", async () => {
+describe("persisted registrations", () => {
+  it("a service persisted under both its MD5 and SHA-256 file names keeps only the MD5 file", async () => {
     const [md5, sha256] = [nameOf("services", "md5", "web"), nameOf("services", "sha256", "web")];
     const { disk, persisted } = diskWith({ [sha256]: ofConsul(1), [md5]: ofConsul(2) });
     assert.deepEqual(
@@ -42,14 +42,14 @@ describe("registrations on the disk", () => {
     assert.deepEqual([...disk], [[md5, ofConsul(2)]]);
   });
 
-  it("that cannot be renamed are loaded, and deleted with their service", async () => {
+  it("a persisted service file that cannot be renamed is loaded, and deleted with its service", async () => {
     const { disk, persisted } = diskWith({ [nameOf("services", "sha256", "web")]: ofConsul(1) }, { isFull: true });
     assert.equal((await persisted.services()).length, 1);
     await persisted.forgetService("web");
     assert.equal(disk.size, 0);
   });
 
-  it("do not include somebody's copy of a file, which is left alone", async () => {
+  it("a .bak copy of a persisted service file is skipped with a warning and kept", async () => {
     const copy = `${nameOf("services", "md5", "web")}.bak`;
     const { disk, logged, persisted } = diskWith({ [copy]: ofConsul(1) });
     assert.deepEqual(await persisted.services(), []);
@@ -58,13 +58,13 @@ describe("registrations on the disk", () => {
   });
 
   for (const [content, reason] of [
-    ['{"Token":"secret', /no JSON object/],
+    ['{"Token":"secret', /not a JSON object/],
     ['{"Token":"secret","Service":{"Service":"web","Port":"80"}}', /Port is not a whole number/],
     ['{"Service":{"Service":"web","PeerName":"east"}}', /peerings/],
     ['{"Service":{"Service":"web","Namespace":"team"}}', /Enterprise/],
     ["{}", /no name/],
   ] as const)
-    it(`that cannot be read are reported and left alone: ${content}`, async () => {
+    it(`an invalid service file is logged and kept: ${content}`, async () => {
       const { disk, logged, persisted } = diskWith({ [nameOf("services", "md5", "web")]: content });
       assert.deepEqual(await persisted.services(), []);
       assert.match(logged.join(), /"error".*services\/[0-9a-f]{32}/);

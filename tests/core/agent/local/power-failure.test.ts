@@ -211,15 +211,15 @@ async function atEveryStep(
 }
 
 describe("an agent that loses power or is killed at any moment", () => {
-  it("keeps what it has acknowledged, and no service without its checks", async () => {
+  it("acknowledged registrations survive power loss or a kill, and no service loses its checks", async () => {
     for (let seed = 0; seed < seeds; seed++) await checkRestarts(seed, 0);
   });
 
-  it("does so also if writes and syncs have failed", async () => {
+  it("acknowledged registrations survive power loss or a kill when writes and fsyncs also fail", async () => {
     for (let seed = 0; seed < seeds; seed++) await checkRestarts(seed, 6);
   });
 
-  it("keeps no TTL state without its check, which a later check with that ID would inherit", () =>
+  it("power loss during a check's deregistration leaves no orphaned TTL state", () =>
     atEveryStep(
       ({ persisted }) => persisted.saveTtlState("old", "passing", "", 10_000),
       ({ registrations }) => registrations.deregisterCheck("old"),
@@ -230,7 +230,7 @@ describe("an agent that loses power or is killed at any moment", () => {
       },
     ));
 
-  it("keeps a check that one group has replaced and brought back", () =>
+  it("a check that one write batch replaces and re-adds survives power loss at any step", () =>
     atEveryStep(
       async () => {},
       ({ registrations }) => Promise.all(["new", "old"].map((id) => registerWeb(registrations, id))),
@@ -240,7 +240,7 @@ describe("an agent that loses power or is killed at any moment", () => {
       },
     ));
 
-  it("keeps what it has found after it was killed, because later requests build on that", () =>
+  it("registrations that an agent loads after a kill survive a later power loss", () =>
     atEveryStep(
       async () => {},
       ({ registrations }) => registrations.registerService(serviceDefinition({ name: "api" })),
@@ -254,7 +254,7 @@ describe("an agent that loses power or is killed at any moment", () => {
 });
 
 describe("a request that is repeated after the disk has failed", () => {
-  it("is acknowledged only when the change is on the disk, although the memory has it already", async () => {
+  it("a maintenance request retried after a disk failure is acknowledged only once it is durable", async () => {
     const random = createRandom(seedOf(0));
     const disk = new SimulatedFileSystem(random, root);
     const { registrations } = await start(disk, random);
@@ -288,7 +288,7 @@ async function withBrokenDisk() {
 describe("an agent whose disk fails", () => {
   const inEffect = /The change is in effect, but a restart may undo it/;
 
-  it("applies TTL updates, refuses to acknowledge them, and writes the last one by itself", async () => {
+  it("a TTL update on a failing disk takes effect, returns an error and is persisted after recovery", async () => {
     const { registrations, disk, clock, fails, restarted } = await withBrokenDisk();
     for (const _ of ["first", "repeated"]) await fails(registrations.updateTtl("old", "warning", "slow"), inEffect);
     assert.equal(registrations.checks.get("old")?.check.status, "warning");
@@ -300,7 +300,7 @@ describe("an agent whose disk fails", () => {
     assert.equal((await restarted()).checks.get("old")?.check.status, "warning");
   });
 
-  it("does not call a service unknown while its file is there, and deletes the file when it stops", async () => {
+  it("a repeated deregistration on a failing disk returns storage-failed, and stop deletes the file", async () => {
     const { registrations, disk, fails, restarted } = await withBrokenDisk();
     for (const _ of ["first", "repeated"]) await fails(deregisterKnown(registrations, "service", "web"), inEffect);
     await fails(deregisterKnown(registrations, "check", "old"), inEffect);
@@ -309,7 +309,7 @@ describe("an agent whose disk fails", () => {
     assert.equal((await restarted()).services.size, 0);
   });
 
-  it("remembers a failed deregistration, however many other changes fail after it", async () => {
+  it("a deregistration that failed on disk stays pending after 300 other failed changes", async () => {
     const { registrations, disk, fails, restarted } = await withBrokenDisk();
     await fails(registrations.deregisterService("web"), inEffect);
     const others = Array.from({ length: 300 }, () => registrations.setNodeMaintenance(true, "").catch(() => {}));
@@ -320,14 +320,14 @@ describe("an agent whose disk fails", () => {
     assert.equal((await restarted()).services.size, 0);
   });
 
-  it("undoes a new registration, and says so to each request that has made it", async () => {
+  it("a new service registration on a failing disk is rolled back and fails every request for it", async () => {
     const { registrations, fails } = await withBrokenDisk();
     const register = () => fails(registrations.registerService(serviceDefinition({ name: "api" })), /Nothing was registered/);
     await Promise.all([register(), register()]);
     assert.deepEqual([...registrations.services.keys()], ["web"]);
   });
 
-  it("acknowledges a deregistration of what has no file", async () => {
+  it("a deregistration succeeds on a failing disk when there is no file to delete", async () => {
     const { registrations, disk } = await withBrokenDisk();
     await finished(disk, Promise.all([registrations.deregisterCheck("beat"), registrations.deregisterService("unknown")]));
   });

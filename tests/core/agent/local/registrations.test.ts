@@ -59,7 +59,7 @@ function registrationsOver(clock: VirtualClock, persisted: Partial<Persisted> | 
 }
 
 describe("an update of a TTL check", () => {
-  it("is acknowledged only when a new status is on the disk, also if it is repeated, and a heartbeat at once", async () => {
+  it("a TTL update waits for the disk while its new status is not yet durable, but not as a heartbeat", async () => {
     const clock = new VirtualClock();
     const disk: string[] = [];
     const saved = (): Promise<void> => Promise.resolve();
@@ -81,7 +81,7 @@ describe("an update of a TTL check", () => {
 });
 
 describe("registrations", () => {
-  it("that come while the service is being taken away are there afterwards, with their checks, also on the disk", async () => {
+  it("a service re-registered during its deregistration ends up in memory and on disk with its checks", async () => {
     const clock = new VirtualClock();
     const kept = new Set<string>();
     /**
@@ -104,7 +104,7 @@ describe("registrations", () => {
     assert.deepEqual([...kept].sort(), ["service:web", "web"]);
   });
 
-  it("that cannot be kept on the disk fail, and leave nothing behind", async () => {
+  it("a registration that cannot be persisted fails and leaves no new service or check", async () => {
     const clock = new VirtualClock();
     let isFull = true;
     const save = (): Promise<void> => (isFull ? Promise.reject(new Error("no space left on device")) : Promise.resolve());
@@ -125,7 +125,7 @@ describe("registrations", () => {
     }
   });
 
-  it("are there at every moment of a reload, with the health of their checks, also when the reload fails", async () => {
+  it("services and check statuses stay present throughout a reload, even a failed one", async () => {
     const clock = new VirtualClock();
     const later = <Value>(value: Value): Promise<Value> => new Promise((resolve) => void clock.after(3, () => resolve(value)));
     const api = { ...web, id: "api", name: "api", checks: [] };
@@ -154,7 +154,7 @@ describe("registrations", () => {
     await assert.rejects(run(clock, [registrations.reloadAll()], complete), /Failed reloading services: .*Service name missing/);
   });
 
-  it("that came through the API outlast a reload without a data directory, unless their service goes", async () => {
+  it("API registrations survive a reload without a data directory, except checks of removed services", async () => {
     let services = [web];
     const { state, registrations } = registrationsOver(new VirtualClock(), undefined, () => ({ services }));
     const ids = () => [...state.services.keys(), ...state.checks.keys()].sort();
@@ -170,7 +170,7 @@ describe("registrations", () => {
   });
 });
 
-describe("registrations that wait for the disk together", () => {
+describe("batched persistence of registrations", () => {
   const named = (id: string): ServiceDefinition => ({ ...web, id, name: id });
 
   /** Each write takes a millisecond, and is noted with the time at which it began. */
@@ -198,7 +198,7 @@ describe("registrations that wait for the disk together", () => {
     return { clock, byTime, disk, ...registrationsOver(clock, persisted, () => ({})) };
   }
 
-  it("are written together, and no service is on the disk without its checks", async () => {
+  it("concurrent registrations are persisted as a batch, with checks saved first and deleted last", async () => {
     const { clock, byTime, registrations } = overSlowDisk();
     await run(
       clock,
@@ -216,13 +216,13 @@ describe("registrations that wait for the disk together", () => {
     ]);
   });
 
-  it("leave the disk as the last of them says", async () => {
+  it("a registration followed by its deregistration in one batch leaves no file", async () => {
     const { clock, disk, registrations } = overSlowDisk();
     await run(clock, [registrations.registerService(web), registrations.deregisterService("web")]);
     assert.deepEqual([...disk], []);
   });
 
-  it("fail one by one, and the one whose file cannot be written leaves nothing behind", async () => {
+  it("a registration whose file cannot be written is rolled back without failing the rest of its batch", async () => {
     const { clock, disk, state, registrations } = overSlowDisk("b");
     await run(clock, [
       registrations.registerService(named("a")),
@@ -234,7 +234,7 @@ describe("registrations that wait for the disk together", () => {
     );
   });
 
-  it("fail together if one builds on the other", async () => {
+  it("a maintenance request fails together with the unpersisted registration of its service", async () => {
     const { clock, disk, registrations } = overSlowDisk("b");
     const changes = [registrations.registerService(named("b")), registrations.setServiceMaintenance("b", true, "")];
     await run(
@@ -244,7 +244,7 @@ describe("registrations that wait for the disk together", () => {
     assert.deepEqual([...disk], []);
   });
 
-  it("keep a service's old check on the disk until the one that replaces it is there", async () => {
+  it("a service's old check stays on disk when its replacement cannot be written", async () => {
     const { clock, disk, registrations } = overSlowDisk("new");
     await run(clock, [registrations.registerService(web)]);
     const replaced = { ...web, checks: web.checks.map((check) => ({ ...check, id: "new" })) };
@@ -252,7 +252,7 @@ describe("registrations that wait for the disk together", () => {
     assert.deepEqual([...disk], ["service:web", "web"]);
   });
 
-  it("are each permitted after those before it, and a refusal fails no other", async () => {
+  it("each registration of a batch is authorized after the earlier ones, and a denial fails only itself", async () => {
     const { clock, disk, state, registrations } = overSlowDisk();
     const permit = (): void => assert.ok(!state.services.has("web"), "it belongs to another");
     await run(clock, [
@@ -285,7 +285,7 @@ describe("a sidecar", () => {
     return { registrations, portsOf, disk };
   }
 
-  it("gets the lowest free port and keeps it; without a port, its service is refused too", async () => {
+  it("a sidecar gets and keeps the lowest free port, and its service is rejected if none is left", async () => {
     const { registrations, portsOf } = await start();
     for (const name of ["a", "b", "c"]) await registrations.registerService(withSidecar(name));
     await assert.rejects(registrations.registerService(withSidecar("d")), /none left in the configured range/);
@@ -295,7 +295,7 @@ describe("a sidecar", () => {
     assert.deepEqual(portsOf("a", "b", "c", "d"), [undefined, 2, 3, 1]);
   });
 
-  it("keeps its port over a restart, and is still removed with its service", async () => {
+  it("a sidecar keeps its port across a restart and is still removed with its service", async () => {
     const first = await start();
     await first.registrations.registerService(withSidecar("a"));
     const { registrations, portsOf, disk } = await start([withSidecar("b"), withSidecar("c", 2)], first.disk);
@@ -304,7 +304,7 @@ describe("a sidecar", () => {
     assert.deepEqual([portsOf("a"), disk.size], [[undefined], 0]);
   });
 
-  it("of a file keeps its port over a reload, also over one that fails", async () => {
+  it("a sidecar from a config file keeps its port across a reload, even a failed one", async () => {
     const files = [withSidecar("a"), withSidecar("b")];
     const { registrations, portsOf } = await start(files);
     files.splice(0, 1, withSidecar("c"), withSidecar("d"));
@@ -316,7 +316,7 @@ describe("a sidecar", () => {
     assert.deepEqual(portsOf("b", "c", "d"), [2, undefined, 3]);
   });
 
-  it("stays once it is registered by itself", async () => {
+  it("a sidecar that was re-registered on its own is not removed with its service", async () => {
     const { registrations, portsOf } = await start([withSidecar("a")]);
     await registrations.registerService(serviceDefinition({ name: "a-sidecar-proxy", port: 9 }));
     await registrations.deregisterService("a");
@@ -324,9 +324,9 @@ describe("a sidecar", () => {
   });
 });
 
-describe("a service of a file", () => {
+describe("a service from a config file", () => {
   for (const id of ["db", "DB"])
-    it(`replaces the service ${id} of another name from the API, without its checks`, async () => {
+    it(`a config file service replaces a differently named API service with ID ${id} and drops its checks`, async () => {
       let services: readonly ServiceDefinition[] = [];
       const config = () => ({ services, acl: { isEnabled: true } as AgentConfig["acl"] });
       const { state, registrations } = registrationsOver(new VirtualClock(), undefined, config);
@@ -340,14 +340,14 @@ describe("a service of a file", () => {
     const planted = { ...noCheck, id: "service:db", serviceId: id, ttl: 10_000, status: "passing" } as const;
     const config = () => ({ services: [{ ...web, id: "db", name: "db" }], acl: { isEnabled: true } as AgentConfig["acl"] });
 
-    it(`takes no status from the check of another service with the ID ${id} at a reload`, async () => {
+    it(`a config file check inherits no status from an API service with ID ${id} on reload`, async () => {
       const { state, registrations } = registrationsOver(new VirtualClock(), undefined, config);
       await registrations.registerService({ ...web, id, checks: [planted] });
       await registrations.reloadAll();
       assert.equal(state.checks.get(planted.id)?.check.status, "critical");
     });
 
-    it(`takes no status from the check of another service with the ID ${id} at a restart`, async () => {
+    it(`a config file check inherits no TTL state from an API service with ID ${id} on restart`, async () => {
       const nothing = async (): Promise<void> => {};
       const persisted: Partial<Persisted> = {
         services: async () => [{ ...web, id }],
@@ -365,7 +365,7 @@ describe("a service of a file", () => {
     });
   }
 
-  it("takes a sidecar from the API with it when it goes", async () => {
+  it("removing a service from the config also removes its API-registered sidecar", async () => {
     let services: readonly ServiceDefinition[] = [];
     const ports = { sidecarMin: 21_000, sidecarMax: 21_255 } as AgentConfig["ports"];
     const { state, registrations } = registrationsOver(new VirtualClock(), undefined, () => ({ services, ports }));

@@ -48,26 +48,36 @@ function flood(pools: { lan: string; wan: string }, join: () => Promise<number> 
 
 describe("flood join", () => {
   const cases: readonly (readonly [string, string, string, string])[] = [
-    ["nobody while all are in the WAN pool", "a b", "a.dc1 b.dc1", ""],
-    ["a server that is missing there, at the port its tags name", "a b:alive:wan_join_port=9", "a.dc1", "b.dc1/10.0.0.98:9"],
-    ["a server at an IPv6 address", "v", "", "v.dc1/[fd00::1]:8302"],
-    ["one that has failed there and is alive here", "a b", "a.dc1 b.dc1:failed", "b.dc1/10.0.0.98:8302"],
-    ["one that left there and is back here", "b", "b.dc1:left", "b.dc1/10.0.0.98:8302"],
-    ["none that has failed or left here", "a b:failed c:left", "a.dc1", ""],
-    ["no client", "a b:alive:role=node", "a.dc1", ""],
-    ["none of another datacenter", "a b:alive:dc=dc2", "a.dc1", ""],
-    ["none without a WAN pool", "b:alive:wan_join_port=-1 c:alive:wan_join_port=0 d:alive:wan_join_port=", "", ""],
-    ["none of the same name elsewhere instead", "b", "b.dc2", "b.dc1/10.0.0.98:8302"],
+    ["skips servers that are already in the WAN pool", "a b", "a.dc1 b.dc1", ""],
+    ["joins a server missing from the WAN pool at its wan_join_port", "a b:alive:wan_join_port=9", "a.dc1", "b.dc1/10.0.0.98:9"],
+    ["joins a server at an IPv6 address", "v", "", "v.dc1/[fd00::1]:8302"],
+    [
+      "joins a server that is failed in the WAN pool but alive in the LAN pool",
+      "a b",
+      "a.dc1 b.dc1:failed",
+      "b.dc1/10.0.0.98:8302",
+    ],
+    ["joins a server that left the WAN pool but is alive in the LAN pool", "b", "b.dc1:left", "b.dc1/10.0.0.98:8302"],
+    ["skips servers that failed in or left the LAN pool", "a b:failed c:left", "a.dc1", ""],
+    ["skips client agents", "a b:alive:role=node", "a.dc1", ""],
+    ["skips servers of another datacenter", "a b:alive:dc=dc2", "a.dc1", ""],
+    [
+      "skips servers without a valid wan_join_port",
+      "b:alive:wan_join_port=-1 c:alive:wan_join_port=0 d:alive:wan_join_port=",
+      "",
+      "",
+    ],
+    ["joins a server although another datacenter has one of the same name", "b", "b.dc2", "b.dc1/10.0.0.98:8302"],
   ];
   for (const [whom, lan, wan, expected] of cases)
-    it(`joins ${whom}`, async () => {
+    it(`FloodJoin ${whom}`, async () => {
       const { joined, clock, flooding } = flood({ lan, wan });
       await clock.advance(1);
       assert.equal(joined.join(" "), expected);
       flooding.stop();
     });
 
-  it("tries again after a minute, also without news, and says what failed", async () => {
+  it("FloodJoin logs a failed join and retries after a minute", async () => {
     const { joined, clock, lines, flooding } = flood({ lan: "b", wan: "" }, () => Promise.reject(new Error("refused")));
     await clock.advance(1);
     await clock.advance(59_000);
@@ -80,7 +90,7 @@ describe("flood join", () => {
     assert.equal(joined.length, 2);
   });
 
-  it("goes round once more for news that come while it joins, and not once for each", async () => {
+  it("FloodJoin coalesces member changes during a join into one further pass", async () => {
     const waiting: (() => void)[] = [];
     const { joined, clock, flooding, pools } = flood(
       { lan: "b", wan: "" },

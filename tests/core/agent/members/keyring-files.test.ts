@@ -53,7 +53,7 @@ async function start(given: Given) {
 }
 
 describe("the keyring files", () => {
-  it("are made from `encrypt` where there are none, for a server's two pools and a client's one", async () => {
+  it("openKeyrings creates a missing keyring file from `encrypt` for each gossip pool of the agent", async () => {
     const server = await start({ encrypt: first });
     assert.deepEqual([server.keys, server.lan, server.wan], [{ lan: [first], wan: [first] }, `["${first}"]`, `["${first}"]`]);
     const client = await start({ encrypt: first, client: true });
@@ -62,7 +62,7 @@ describe("the keyring files", () => {
     assert.deepEqual([alone.keys, alone.wan], [{ lan: [first], wan: "plain" }, undefined]);
   });
 
-  it("count, whatever `encrypt` says; one that lacks that key warns", async () => {
+  it("openKeyrings prefers an existing file over `encrypt` and warns if it lacks that key", async () => {
     const same = await start({ encrypt: first, lan: `["${second}","${first}"]`, wan: `["${first}"]` });
     assert.deepEqual([same.keys, same.log], [{ lan: [second, first], wan: [first] }, []]);
     const other = await start({ encrypt: second, lan: `["${first}"]`, wan: `["${first}"]` });
@@ -75,20 +75,20 @@ describe("the keyring files", () => {
     assert.deepEqual((await start({ encrypt: "aGVsbG8=", lan: `["${first}"]`, client: true })).log, [warning]);
   });
 
-  it("are enough by themselves; each is its own pool's", async () => {
+  it("openKeyrings loads each pool's keys from its own file without `encrypt`", async () => {
     assert.deepEqual((await start({ lan: `["${first}"]` })).keys, { lan: [first], wan: "plain" });
     assert.deepEqual((await start({ wan: `["${first}"]` })).keys, { lan: "plain", wan: [first] });
     assert.deepEqual((await start({})).keys, { lan: "plain", wan: "plain" });
     assert.deepEqual((await start({ wan: "broken", client: true })).keys, { lan: "plain", wan: "plain" });
   });
 
-  it("are neither read nor written where they are disabled", async () => {
+  it("openKeyrings neither reads nor writes files with disable_keyring_file", async () => {
     assert.deepEqual((await start({ disabled: true, lan: `["${first}"]` })).keys, { lan: "plain", wan: "plain" });
     const given = await start({ disabled: true, encrypt: second, lan: "broken" });
     assert.deepEqual([given.keys, given.lan, given.wan], [{ lan: [second], wan: [second] }, "broken", undefined]);
   });
 
-  it("hold changed keys as Consul writes them, and are read again", async () => {
+  it("changed gossip keys are written to their pool's keyring file in Consul's format", async () => {
     const { opened, files } = await start({ encrypt: first });
     assert.ok(typeof opened !== "string");
     await opened.lan?.storeKeys?.([second, first]);
@@ -113,7 +113,7 @@ describe("the keyring files", () => {
     ["[null]", "key size must be 16, 24 or 32 bytes"],
   ];
   for (const [content, problem] of broken)
-    it(`end the start where they are broken: ${content}`, async () => {
+    it(`openKeyrings rejects a malformed keyring file: ${content}`, async () => {
       const { keys } = await start({ lan: content });
       assert.equal(keys, `Failed to configure keyring: ${problem}. /data/serf/local.keyring cannot be read. ${mend}`);
       const wan = await start({ wan: content });
@@ -121,7 +121,7 @@ describe("the keyring files", () => {
       assert.equal(wan.wan, content);
     });
 
-  it("end the start where they hold no key, or more than can be tried on each packet", async () => {
+  it("openKeyrings rejects a keyring file with no keys or more than 64", async () => {
     const none = `Failed to configure keyring: no keys present in keyring: /data/serf/local.keyring. ${mend}`;
     assert.deepEqual([(await start({ lan: "[]" })).keys, (await start({ lan: "null" })).keys], [none, none]);
     const many = JSON.stringify(Array.from({ length: 65 }, (_, fill) => toBase64(new Uint8Array(16).fill(fill))));
@@ -131,7 +131,7 @@ describe("the keyring files", () => {
     );
   });
 
-  it("a key of a wrong length ends the start before any file is made", async () => {
+  it("openKeyrings rejects an `encrypt` key of the wrong length before it creates any file", async () => {
     const remedy = "`encrypt` has another length; `consul keygen` makes a key";
     const made = await start({ encrypt: "aGVsbG8=" });
     assert.equal(made.keys, `Failed to configure keyring: Invalid key: key size must be 16, 24 or 32 bytes. ${remedy}`);
@@ -140,7 +140,7 @@ describe("the keyring files", () => {
     assert.equal(disabled.keys, `Failed to configure keyring: key size must be 16, 24 or 32 bytes. ${remedy}`);
   });
 
-  it("random contents are keys or a refusal with its reason, never anything else", async () => {
+  it("openKeyrings returns keys or a keyring error for random file contents", async () => {
     const item = fc.oneof(fc.base64String({ maxLength: 48 }), fc.jsonValue(), fc.constant(first));
     const content = fc.oneof(
       fc.string(),

@@ -116,8 +116,8 @@ async function federation(keys: readonly Uint8Array[] = [new Uint8Array(32).fill
 const brief = ({ wan, datacenter, keys, nodes, error }: KeyringAnswer) =>
   `${wan ? "WAN" : datacenter} ${Object.values(keys).join("+")}/${nodes}${error === "" ? "" : ` ${error}`}`;
 
-describe("the keys of all pools", () => {
-  it("are listed for the WAN, the own datacenter, and the others by name", async () => {
+describe("KeyringOperations", () => {
+  it("keyring list reports the WAN pool, the local datacenter, then the other datacenters", async () => {
     const { run } = await federation();
     const answers = await run(list);
     assert.deepEqual(answers.map(brief), ["WAN 2/2", "dc1 2/2", "dc2 1/1"]);
@@ -135,7 +135,7 @@ describe("the keys of all pools", () => {
     assert.deepEqual((await run({ ...list, forwarded: true })).map(brief), ["dc1 2/2"]);
   });
 
-  it("rotate everywhere, clients included", async () => {
+  it("keyring install, use and remove rotate the key in every pool, including on clients", async () => {
     const { run, rings } = await federation();
     for (const [operation, of] of [
       ["install", 2],
@@ -154,7 +154,7 @@ describe("the keys of all pools", () => {
     );
   });
 
-  it("what members refuse is told by pool and member", async () => {
+  it("keyring remove of the primary key reports the failures per pool and member", async () => {
     const { run, rings } = await federation();
     const answers = await run({ ...list, operation: "remove", key: key(1) });
     assert.deepEqual(answers.map(brief), [
@@ -169,7 +169,7 @@ describe("the keys of all pools", () => {
     assert.deepEqual(rings()[0], [key(1)]);
   });
 
-  it("without encryption each pool says so, in Serf's words", async () => {
+  it("keyring operations return Serf's error messages when encryption is disabled", async () => {
     const { run } = await federation([]);
     const said = (answers: readonly KeyringAnswer[]) => new Set(answers.flatMap(({ messages }) => Object.values(messages)));
     assert.deepEqual(said(await run(list)), new Set(["Keyring is empty (encryption not enabled)"]));
@@ -177,7 +177,7 @@ describe("the keys of all pools", () => {
     assert.deepEqual(said(install), new Set(["No keyring to modify (encryption not enabled)"]));
   });
 
-  it("a key that is not base64 reaches nobody", async () => {
+  it("keyring install rejects a key that is not base64 without contacting any member", async () => {
     const { run, rings } = await federation();
     const answers = await run({ ...list, operation: "install", key: "zz" });
     assert.deepEqual(answers.map(brief), [
@@ -188,20 +188,20 @@ describe("the keys of all pools", () => {
     assert.deepEqual(rings()[3], [key(1)]);
   });
 
-  it("a datacenter that cannot be reached fails the whole: whoever rotates keys must know", async () => {
+  it("keyring list fails when a datacenter is unreachable, unless it is local-only", async () => {
     const { all, run } = await federation();
     all.lost.add("dc2");
     assert.equal(await run(list).catch(messageOf), "No path to datacenter");
     assert.equal((await run({ ...list, localOnly: true })).length, 1);
   });
 
-  it("change everywhere or nowhere: one datacenter alone can only be listed", async () => {
+  it("keyring use rejects LocalOnly, which is valid only for list", async () => {
     const { run } = await federation();
     const refused = await run({ ...list, operation: "use", key: key(1), localOnly: true }).catch(messageOf);
     assert.equal(refused, "argument error: LocalOnly can only be used for List operations");
   });
 
-  it("a server without a WAN pool has its LAN alone; one without any pool refuses", async () => {
+  it("keyring list covers only the LAN without a WAN pool, and fails without gossip", async () => {
     const all = new Federation();
     const { pool } = await all.pool("lan", "s1", [new Uint8Array(16)]);
     assert.deepEqual((await all.world.settle(all.server("dc1", pool, undefined).run(list))).map(brief), ["dc1 1/1"]);
@@ -216,7 +216,7 @@ describe("the keys of all pools", () => {
 });
 
 describe("Internal.KeyringOperation", () => {
-  it("requests and answers are read as they were written", () => {
+  it("Internal.KeyringOperation requests and responses round-trip through msgpack", () => {
     const request: KeyringRequest = { operation: "use", key: key(1), relayFactor: 3, localOnly: false, forwarded: true };
     assert.deepEqual(decodeKeyringRequest(new Fields(decode(encode(encodeKeyringRequest(request, "dc2"))))), request);
     const answer: KeyringAnswer = {
@@ -232,7 +232,7 @@ describe("Internal.KeyringOperation", () => {
     assert.deepEqual(decodeKeyringAnswers(decode(encode(encodeKeyringAnswers([answer, answer])))), [answer, answer]);
   });
 
-  it("an operation that is none, and random fields, are malformed or read, never anything else", () => {
+  it("Internal.KeyringOperation decoders throw only Malformed for invalid or random fields", () => {
     const malformed = (fields: Record<string, unknown>) => decodeKeyringRequest(new Fields(decode(encode(fields as never))));
     assert.throws(() => malformed({ Operation: "drop" }), Malformed);
     assert.throws(() => malformed({}), Malformed);

@@ -54,7 +54,7 @@ async function attempt(options: Trying) {
 }
 
 describe("retry_join", () => {
-  it("says in Consul's words that it joined, and stops", async () => {
+  it("retry_join logs Consul's messages and stops after a successful join", async () => {
     const { clock, lines, calls, joined } = await attempt({ failures: 0 });
     await clock.advance(100_000);
     assert.equal(joined(), 1);
@@ -67,7 +67,7 @@ describe("retry_join", () => {
     ]);
   });
 
-  it("tries quietly between the announced attempts, the more rarely the longer it has waited", async () => {
+  it("retry_join makes unlogged attempts with growing backoff between the logged ones", async () => {
     const { clock, calls, lines, joined } = await attempt({ failures: Number.POSITIVE_INFINITY });
     await clock.advance(600_000);
     assert.equal(joined(), 0);
@@ -79,7 +79,7 @@ describe("retry_join", () => {
     assert.equal(lines.filter((line) => line === "warn: Join cluster failed, will retry").length, 21);
   });
 
-  it("counts only what it announced, and gives up after retry_max retries, as Consul does", async () => {
+  it("retry_join gives up after retry_max logged retries", async () => {
     const { clock, exhausted, lines } = await attempt({ failures: Number.POSITIVE_INFINITY, retriesMax: 2 });
     await clock.advance(59_000);
     assert.equal(exhausted(), 0);
@@ -89,7 +89,7 @@ describe("retry_join", () => {
     assert.equal(clock.pending, 0);
   });
 
-  it("goes on silently until the others have answered, too, and never gives up for their silence", async () => {
+  it("retry_join keeps trying the remaining addresses after a partial join, without logs or retry_max", async () => {
     let isUp = false;
     const { clock, asked, lines, exhausted } = await attempt({
       failures: 0,
@@ -107,7 +107,7 @@ describe("retry_join", () => {
     assert.equal(asked.length, tries);
   });
 
-  it("in company it gives up an address that stays silent for an hour, and at a client at once", async () => {
+  it("retry_join, once joined, drops an unresponsive address after an hour on a server, at once on a client", async () => {
     const onlyFirst = { failures: 0, answering: (address: string) => address === "a" };
     const server = await attempt(onlyFirst);
     await server.clock.advance(3_500_000);
@@ -119,7 +119,7 @@ describe("retry_join", () => {
     assert.deepEqual(client.asked, ["ab"]);
   });
 
-  it("begins again whenever the servers are lost, backs off, and never gives up", async () => {
+  it("retry_join restarts with backoff and ignores retry_max whenever the servers are lost", async () => {
     let hasServers = true;
     const { clock, calls, lines, exhausted } = await attempt({ failures: 0, retriesMax: 1, hasCompany: () => hasServers });
     for (const lostAt of [0, 200_000]) {
@@ -141,7 +141,7 @@ describe("retry_join", () => {
     assert.equal(exhausted(), 0);
   });
 
-  it("ends with the agent", async () => {
+  it("retry_join makes no attempt after stop", async () => {
     const { clock, join, calls } = await attempt({ failures: Number.POSITIVE_INFINITY });
     await clock.advance(1000);
     join.stop();
@@ -152,7 +152,7 @@ describe("retry_join", () => {
 });
 
 describe("retry_join_wan", () => {
-  it("gives up in Consul's words, about the other pool", async () => {
+  it("retry_join_wan logs Consul's WAN messages and gives up after its retry limit", async () => {
     const { clock, lines, exhausted } = await attempt({ failures: Number.POSITIVE_INFINITY, retriesMax: 1, pool: "wan" });
     await clock.advance(31_000);
     assert.equal(exhausted(), 1);
@@ -169,7 +169,7 @@ describe("retry_join_wan", () => {
 });
 
 describe("start_join", () => {
-  it("has one attempt, which is told to the log, as is that of `consul join`", async () => {
+  it("joinOnce makes a single attempt and logs its outcome", async () => {
     const lines: string[] = [];
     const logger = { log: (level: string, text: string) => lines.push(`${level}: ${text}`), child: () => logger } as never;
     assert.equal(await joinOnce(["a"], { pool: "lan", logger, join: async () => 2 }), 2);

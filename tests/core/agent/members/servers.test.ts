@@ -18,11 +18,11 @@ describe("members of the LAN pool", () => {
     ["b:alive:role=other:dc=", undefined],
   ];
   for (const [seen, refusal] of cases)
-    it(`${seen}: ${refusal ?? "welcome"}`, () => {
+    it(`LAN pool admission of ${seen}: ${refusal ?? "accepted"}`, () => {
       assert.equal(refuseInLan(members(seen), self), refusal);
     });
 
-  it("are servers only with tags that make sense", () => {
+  it("serverOf recognizes a server only with valid role, dc, id and port tags", () => {
     assert.deepEqual(serverOf(member("b:alive:expect=3"), "dc1")?.address, { host: "10.0.0.98", port: 8300 });
     for (const bad of [
       "b:alive:port=x",
@@ -45,16 +45,16 @@ describe("members of the WAN pool", () => {
     ["b:alive:port=x", "Member 'b' is not a server"],
   ];
   for (const [seen, refusal] of cases)
-    it(`${seen}: ${refusal ?? "welcome"}`, () => {
+    it(`WAN pool admission of ${seen}: ${refusal ?? "accepted"}`, () => {
       assert.equal(refuseInWan(members(seen)), refusal);
     });
 });
 
-describe("the networks of a pool", () => {
+describe("poolRules", () => {
   const rules = (serfLanAllowedCidrs: readonly string[], reconnectTimeoutLan = 0) =>
     poolRules({ serfLanAllowedCidrs, serfWanAllowedCidrs: ["9.0.0.0/8"], reconnectTimeoutLan } as never, "lan");
 
-  it("admit any address when there are none, and only theirs when there are", () => {
+  it("serf_lan_allowed_cidrs admits any address when empty, and otherwise only matching ones", () => {
     assert.equal(rules([]).refuseAddress("10.1.2.3"), undefined);
     const { refuseAddress } = rules(["10.0.0.0/8", "fd00::/8"]);
     assert.equal(refuseAddress("10.1.2.3"), undefined);
@@ -63,7 +63,7 @@ describe("the networks of a pool", () => {
     assert.equal(refuseAddress("nonsense"), "IP nonsense is not allowed");
   });
 
-  it("leave Consul's reconnect timeout for failed members, unless the configuration has another", () => {
+  it("poolRules overrides the reconnect timeout only when one is configured", () => {
     assert.deepEqual([rules([]).reconnectTimeout, rules([], 5000).reconnectTimeout], [undefined, 5000]);
   });
 });

@@ -69,8 +69,8 @@ class World {
 
 const nothingHeld = { entries: 0, waiters: 0, rendered: 0, renderedBytes: 0 };
 
-describe("shared reads", () => {
-  it("answer at once and render once for all who ask between two changes", async () => {
+describe("QueryCache", () => {
+  it("QueryCache encodes a result once for all reads between two changes", async () => {
     const world = new World();
     world.set("k", "v");
     const first = await world.queryCache.read(world.key("k"));
@@ -84,7 +84,7 @@ describe("shared reads", () => {
     assert.equal(world.rendered, 2);
   });
 
-  it("show how fresh the server is now, over the same rendering", async () => {
+  it("QueryCache returns the current lastContact with a cached response", async () => {
     const world = new World();
     world.set("k", "v");
     const first = await world.queryCache.read(world.key("k"));
@@ -94,7 +94,7 @@ describe("shared reads", () => {
     assert.equal(second?.rendered, first.rendered);
   });
 
-  it("wake two thousand waiters of one key with one rendering", async () => {
+  it("QueryCache wakes 2,000 blocking queries on one key with one encoded response", async () => {
     const world = new World();
     world.set("k", "v");
     const reads = Array.from({ length: 2000 }, () => world.begin(world.key("k"), 1));
@@ -110,7 +110,7 @@ describe("shared reads", () => {
     assert.equal(world.catalog.watches.size, 1);
   });
 
-  it("let whoever else is ready have a turn between a hundred waiters and the next", async () => {
+  it("QueryCache yields to the event loop after every 128 blocking queries that it wakes", async () => {
     const turns: (() => void)[] = [];
     const clock = Object.assign(new VirtualClock(), { soon: (turn: () => void) => void turns.push(turn) });
     const world = new World({}, 0, clock);
@@ -132,7 +132,7 @@ describe("shared reads", () => {
     assert.equal(world.queryCache.counts.waiters, 0);
   });
 
-  it("leave waiters of other keys alone", async () => {
+  it("QueryCache does not wake blocking queries on other keys", async () => {
     const world = new World();
     world.set("a", "v");
     const read = world.begin(world.key("a"), 1);
@@ -145,7 +145,7 @@ describe("shared reads", () => {
     assert.equal(world.rendered, 0);
   });
 
-  it("report the index of the table for a missing key to a new reader, without waking who waits", async () => {
+  it("QueryCache gives a new read of a missing key the table's index without waking blocking queries", async () => {
     const world = new World();
     world.set("a", "v");
     await world.queryCache.read(world.key("missing"));
@@ -160,7 +160,7 @@ describe("shared reads", () => {
     assert.equal(waiting.page?.shown, "1 bytes at 3");
   });
 
-  it("return what there is when the wait ends, an index that is too high included", async () => {
+  it("QueryCache returns the current result when a blocking query with a too high index times out", async () => {
     const world = new World();
     world.set("k", "v");
     const read = world.begin(world.key("k"), 1000, { wait: 2000 });
@@ -171,7 +171,7 @@ describe("shared reads", () => {
     assert.equal(world.clock.pending, 0);
   });
 
-  it("wait as long as asked, or the default, never longer than the longest, and a sixteenth more at random", async () => {
+  it("QueryCache waits for the requested or default time, capped at the maximum, plus jitter", async () => {
     const world = new World({}, 0.5);
     world.set("k", "v");
     const asked = world.begin(world.key("k"), 1, { wait: 16_000 });
@@ -181,7 +181,7 @@ describe("shared reads", () => {
     assert.deepEqual([asked.at, none.at, long.at], [16_500, 309_375, 618_750]);
   });
 
-  it("keep a waiter whose index has not passed", async () => {
+  it("QueryCache keeps a blocking query waiting until the index exceeds its own", async () => {
     const world = new World();
     world.set("k", "v");
     const early = world.begin(world.key("k"), 1);
@@ -196,7 +196,7 @@ describe("shared reads", () => {
     assert.equal(late.index, 3);
   });
 
-  it("free a waiter at once when its client goes away", async () => {
+  it("QueryCache frees a blocking query immediately when it is cancelled", async () => {
     const world = new World();
     world.set("k", "v");
     const client = new AbortController();
@@ -213,7 +213,7 @@ describe("shared reads", () => {
     assert.deepEqual(world.queryCache.counts, nothingHeld);
   });
 
-  it("listen to a client only while it waits", async () => {
+  it("QueryCache removes its abort listener when a blocking query returns", async () => {
     const world = new World();
     world.set("k", "v");
     let listeners = 0;
@@ -235,7 +235,7 @@ describe("shared reads", () => {
     assert.equal(listeners, 0);
   });
 
-  it("forget an entry that changed and that nobody waits for", async () => {
+  it("QueryCache drops an invalidated entry that has no waiters", async () => {
     const world = new World();
     world.set("k", "v");
     await world.queryCache.read(world.key("k"));
@@ -245,7 +245,7 @@ describe("shared reads", () => {
     assert.equal(world.catalog.watches.topicCount, 0);
   });
 
-  it("keep renderings within their number and bytes, those in use longest", async () => {
+  it("QueryCache keeps cached responses within its count and byte limits", async () => {
     const world = new World({ renderedMax: 3, renderedBytesMax: 1000 });
     for (const key of ["a", "b", "c", "d"]) await world.queryCache.read(world.key(key));
     assert.equal(world.queryCache.counts.rendered, 3);
@@ -269,7 +269,7 @@ describe("shared reads", () => {
     assert.equal(world.queryCache.now("kv/none399"), undefined);
   });
 
-  it("refuse a broken query, and keep nothing of it", async () => {
+  it("QueryCache rejects a query with an invalid filter and caches nothing", async () => {
     const world = new World();
     const request: SharedRead<"nodes", Page> = {
       key: "nodes?filter=x",
@@ -282,7 +282,7 @@ describe("shared reads", () => {
     assert.deepEqual(world.queryCache.counts, nothingHeld);
   });
 
-  it("tell all who wait when rendering fails, and go on for others", async () => {
+  it("QueryCache rejects the waiters of a query whose encoding throws, and still serves others", async () => {
     const world = new World();
     world.set("k", "v");
     world.set("m", "v");
@@ -298,7 +298,7 @@ describe("shared reads", () => {
     assert.equal(sound.index, 4);
   });
 
-  it("answer everyone when the state is replaced by a snapshot, though the index may have gone back", async () => {
+  it("QueryCache wakes blocking queries after a snapshot restore, even at a lower index", async () => {
     const world = new World();
     const other = new World();
     other.set("k", "old");
@@ -313,7 +313,7 @@ describe("shared reads", () => {
     assert.equal(read.index, 1);
   });
 
-  it("let only so many wait", async () => {
+  it("QueryCache rate-limits blocking queries beyond waitersMax", async () => {
     const world = new World({ waitersMax: 1 });
     world.set("k", "v");
     world.begin(world.key("k"), 1);
@@ -322,7 +322,7 @@ describe("shared reads", () => {
     assert.equal((refused.error as { code?: string }).code, "rate-limited");
   });
 
-  it("end every wait and hold nothing when stopped", async () => {
+  it("QueryCache.stop rejects blocking queries and releases all entries, timers and watches", async () => {
     const world = new World();
     world.set("k", "v");
     const read = world.begin(world.key("k"), 1);

@@ -90,15 +90,15 @@ class Federation {
 const noPath = { code: "no-datacenter", message: "No path to datacenter" };
 const unreachable = { code: "rejected", message: "Remote DC has no server currently reachable" };
 
-describe("another datacenter", () => {
-  it("that no server is known of has no path, for a store, a call and a snapshot alike", async () => {
+describe("requests to another datacenter", () => {
+  it('store, snapshot and RPC requests to an unknown datacenter fail with "No path to datacenter"', async () => {
     const { datacenters } = await Federation.create();
     assert.throws(() => datacenters.store("dc2"), noPath);
     assert.throws(() => datacenters.snapshots("dc2"), noPath);
     await assert.rejects(datacenters.forward("dc2", "Status.Leader", new Fields(new Map())), noPath);
   });
 
-  it("is asked through a server that joined, and after it left or was reaped until it stops answering", async () => {
+  it("cross-datacenter RPCs keep using a left or reaped server until it stops responding", async () => {
     for (const change of ["leave", "reap"] as const) {
       const federation = await Federation.create();
       const server = await federation.serve("b1.dc2");
@@ -112,7 +112,7 @@ describe("another datacenter", () => {
     }
   });
 
-  it("is still asked through the server that answers when gossip names others that do not", async () => {
+  it("cross-datacenter RPCs stay with a responding server when gossip adds unreachable ones", async () => {
     const federation = await Federation.create();
     const { world } = federation.served;
     await federation.serve("b1.dc2");
@@ -127,7 +127,7 @@ describe("another datacenter", () => {
     assert.equal(federation.lines.filter((line) => line.includes("RPC failed")).length, 0);
   });
 
-  it("is asked through the next server when one does not answer", async () => {
+  it("a cross-datacenter RPC succeeds when one of two remote servers is down", async () => {
     const federation = await Federation.create();
     await federation.serve("b2.dc2");
     federation.hear("join", member("b1.dc2"));
@@ -135,7 +135,7 @@ describe("another datacenter", () => {
     assert.deepEqual(federation.datacenters.names(), ["dc1", "dc2"]);
   });
 
-  it("is asked though gossip holds its server for failed, as long as that one answers", async () => {
+  it("cross-datacenter RPCs use a server that gossip marks as failed while it still responds", async () => {
     const federation = await Federation.create();
     await federation.serve("b1.dc2");
     federation.hear("failed", member("b1.dc2", "failed"));
@@ -143,7 +143,7 @@ describe("another datacenter", () => {
     assert.equal(await federation.leader("dc2"), "127.0.0.1:8300");
   });
 
-  it("is out of reach at once when gossip holds its servers for failed and none answers, and back when one joins again", async () => {
+  it("cross-datacenter RPCs fail fast while all remote servers are down, and resume when one rejoins", async () => {
     const federation = await Federation.create();
     const { world } = federation.served;
     await federation.serve("b1.dc2");
@@ -159,7 +159,7 @@ describe("another datacenter", () => {
     assert.equal(await federation.leader("dc2"), "127.0.0.1:8300");
   });
 
-  it("tells who is waiting that it is out of reach, when a connection that was cut off would not", async () => {
+  it("a cross-datacenter blocking query fails within 20s when the remote server is partitioned", async () => {
     const federation = await Federation.create();
     const { world } = federation.served;
     await federation.serve("b1.dc2");
@@ -181,7 +181,7 @@ describe("another datacenter", () => {
     assert.match(await world.settle(told), /^Remote DC has no server currently reachable after (\d{1,4}|1\d{4})(\.|$)/);
   });
 
-  it("is passed a call as it came, with what is not known here, and its answer comes back so", async () => {
+  it("Datacenters.forward passes requests and responses through unchanged, including unknown fields", async () => {
     const federation = await Federation.create();
     await federation.serve("b1.dc2");
     const request = encode({
@@ -195,7 +195,7 @@ describe("another datacenter", () => {
     assert.deepEqual(encode(answer), request);
   });
 
-  it("is no affair of members that are no servers, nor is this one's own", async () => {
+  it("Datacenters creates no route for non-server WAN members or for the local datacenter", async () => {
     const federation = await Federation.create();
     federation.hear("join", member("c1.dc2", "alive", { role: "node" }));
     federation.hear("join", member("d1.dc2", "alive", { port: "x" }));
@@ -211,7 +211,7 @@ describe("another datacenter", () => {
     ]);
   });
 
-  it("does not grow in number without bound", async () => {
+  it("Datacenters tracks at most 512 remote datacenters", async () => {
     const federation = await Federation.create();
     for (let dc = 2; dc < 700; dc++) federation.hear("join", member(`b1.dc${dc}`));
     assert.doesNotThrow(() => federation.datacenters.store("dc513"));
@@ -219,7 +219,7 @@ describe("another datacenter", () => {
     await federation.datacenters.stop();
   });
 
-  it("is closed with the agent: whoever waits is told so", async () => {
+  it("Datacenters.stop rejects pending cross-datacenter blocking queries", async () => {
     const federation = await Federation.create();
     const { world } = federation.served;
     await federation.serve("b1.dc2");
@@ -239,15 +239,31 @@ describe("another datacenter", () => {
   });
 });
 
-describe("the datacenters by distance", () => {
+describe("Datacenters.byDistance", () => {
   const cases: readonly (readonly [string, Readonly<Record<string, number | undefined>>, readonly string[]])[] = [
-    ["alone", {}, ["dc1"]],
-    ["the nearer one first, whatever its name", { "b1.dc2": 0.2, "b1.dc3": 0.1 }, ["dc1", "dc3", "dc2"]],
-    ["by the median of each", { "b1.dc2": 0.01, "b2.dc2": 0.3, "b3.dc2": 0.4, "b1.dc3": 0.2 }, ["dc1", "dc3", "dc2"]],
-    ["of two servers the farther one counts", { "b1.dc2": 0.01, "b2.dc2": 0.3, "b1.dc3": 0.2 }, ["dc1", "dc3", "dc2"]],
-    ["unknown distances last, by name", { "b1.dc4": undefined, "b1.dc3": undefined, "b1.dc5": 9 }, ["dc1", "dc5", "dc3", "dc4"]],
-    ["equal distances by name", { "b1.dc3": 0.1, "b1.dc2": 0.1 }, ["dc1", "dc2", "dc3"]],
-    ["at no distance beside this one, by name", { "b1.dc0": 0 }, ["dc0", "dc1"]],
+    ["Datacenters.byDistance returns only the local datacenter when there is no other", {}, ["dc1"]],
+    [
+      "Datacenters.byDistance puts the nearer datacenter first regardless of name",
+      { "b1.dc2": 0.2, "b1.dc3": 0.1 },
+      ["dc1", "dc3", "dc2"],
+    ],
+    [
+      "Datacenters.byDistance sorts by the median distance of the servers",
+      { "b1.dc2": 0.01, "b2.dc2": 0.3, "b3.dc2": 0.4, "b1.dc3": 0.2 },
+      ["dc1", "dc3", "dc2"],
+    ],
+    [
+      "Datacenters.byDistance uses the farther of two servers as the median",
+      { "b1.dc2": 0.01, "b2.dc2": 0.3, "b1.dc3": 0.2 },
+      ["dc1", "dc3", "dc2"],
+    ],
+    [
+      "Datacenters.byDistance puts unknown distances last, sorted by name",
+      { "b1.dc4": undefined, "b1.dc3": undefined, "b1.dc5": 9 },
+      ["dc1", "dc5", "dc3", "dc4"],
+    ],
+    ["Datacenters.byDistance sorts equal distances by name", { "b1.dc3": 0.1, "b1.dc2": 0.1 }, ["dc1", "dc2", "dc3"]],
+    ["Datacenters.byDistance sorts the local datacenter by name among those at distance zero", { "b1.dc0": 0 }, ["dc0", "dc1"]],
   ];
   for (const [name, distances, expected] of cases)
     it(name, async () => {
@@ -259,7 +275,7 @@ describe("the datacenters by distance", () => {
       assert.deepEqual(federation.datacenters.byDistance(), expected);
     });
 
-  it("leave out servers that left, and keep those that failed", async () => {
+  it("Datacenters.byDistance ignores servers that left but counts failed ones", async () => {
     const federation = await Federation.create();
     federation.hear("join", member("b1.dc2"));
     federation.hear("failed", member("b1.dc2", "failed"));
@@ -270,8 +286,8 @@ describe("the datacenters by distance", () => {
   });
 });
 
-describe("the map of datacenters", () => {
-  it("names servers as their own datacenter does, and leaves out those whose place is not known", async () => {
+describe("Datacenters.maps", () => {
+  it("Datacenters.maps strips the datacenter suffix from names and omits servers without coordinates", async () => {
     const federation = await Federation.create();
     for (const name of ["b1.dc2", "b2.dc2", "c1.dc3"]) federation.hear("join", member(name));
     federation.coordinates.set("a1.dc1", at(0));

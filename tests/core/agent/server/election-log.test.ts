@@ -24,8 +24,8 @@ function createLog() {
   return { log, said, enter, servers };
 }
 
-describe("the log of a server's elections", () => {
-  it("says why a leader steps down", () => {
+describe("ElectionLog", () => {
+  it("ElectionLog logs why a leader steps down", () => {
     const { enter } = createLog();
     enter("leader", 2);
     assert.deepEqual(enter("follower", 2, { stepDown: "no-majority" }), [
@@ -34,7 +34,7 @@ describe("the log of a server's elections", () => {
     ]);
   });
 
-  it("tells of the first one: follower, candidate, the votes, leader, followers", () => {
+  it("ElectionLog logs the role changes, tally and peer changes of a won election", () => {
     const { log, said, enter, servers } = createLog();
     log.onStart();
     assert.deepEqual(said(), ["info entering follower state: follower=Node at 10.0.0.1:8300 [Follower] leader="]);
@@ -52,7 +52,7 @@ describe("the log of a server's elections", () => {
     assert.deepEqual(said(), ["info removed peer, stopping replication: peer=c last-index=9"]);
   });
 
-  it("names the leader that was lost, and says when an election begins again", () => {
+  it("ElectionLog logs the lost leader and an election restart", () => {
     const { enter } = createLog();
     assert.deepEqual(enter("follower", 2, { leader: "b" }), []);
     assert.deepEqual(enter("follower", 2), []);

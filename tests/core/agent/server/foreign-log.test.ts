@@ -11,23 +11,23 @@ async function directory(content: Readonly<Record<string, string>>) {
 }
 
 describe("the data directory of a server", () => {
-  it("is refused with Consul's log, in either of its stores", async () => {
+  it("isFirstStart rejects a data directory with Consul's raft.db or peers.info", async () => {
     for (const content of [{ "raft/raft.db": "bolt" }, { "raft/peers.info": "\nAs of Consul 0.7.0, …" }])
       await assert.rejects(isFirstStart(await directory(content), true), /holds a log of Consul .* docs\/guides\/moving\.md$/);
   });
 
-  it("is refused beside a log that was moved away, unless the server restores", async () => {
+  it("isFirstStart rejects a data directory with a log in raft.consul unless -restore is given", async () => {
     const files = await directory({ "raft.consul/raft.db": "bolt" });
     await assert.rejects(isFirstStart(files, false), /earlier log in raft\.consul, .* -restore FILE/);
     assert.equal(await isFirstStart(files, true), true);
   });
 
-  it("is taken once a server of ours has run on it, whatever Consul has left", async () => {
+  it("isFirstStart accepts leftover Consul files once a Proconsul server has used the directory", async () => {
     const files = await directory({ "raft/peers.info": "ours", "raft/raft.db": "bolt", "raft.consul/raft.db": "bolt" });
     assert.equal(await isFirstStart(files, false), false);
   });
 
-  it("is still new after a first start that only kept Consul out", async () => {
+  it("isFirstStart is still true after markAsProconsul alone", async () => {
     const files = await directory({});
     await markAsProconsul(files);
     assert.equal(await isFirstStart(files, true), true);

@@ -3,8 +3,8 @@ import type { AgentConfig } from "../../../../core/config/config.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 
-describe("a read that waits for the leader's answer", () => {
-  it("goes to a successor that follows without a time in between", async () => {
+describe("LeaderForwarder", () => {
+  it("LeaderForwarder resends a pending read when leadership passes directly to another server", async () => {
     const clock = new VirtualClock();
     let leader = "old";
     const group = { leader: () => leader, isLeader: () => false };

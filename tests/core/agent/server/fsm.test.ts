@@ -12,7 +12,7 @@ describe("a command in the log", () => {
     assert.deepEqual(decodeCommand(encodeCommand(write)), write);
   });
 
-  it("keeps no memory alive but its own", () => {
+  it("encodeCommand returns bytes that retain no larger buffer", () => {
     const bytes = encodeCommand(write);
     assert.equal(bytes.buffer.byteLength, bytes.length);
   });

@@ -2,7 +2,7 @@ import { type GaugesOptions, serverGauges } from "../../../../core/agent/server/
 import { assert, describe, it } from "../../../support/harness.ts";
 
 describe("the gauges of a server", () => {
-  it("tell how long ago each other voter answered the leader", () => {
+  it("serverGauges samples raft.leader.lastContact for each other voter", () => {
     const samples: unknown[] = [];
     const servers = ["leader", "voter", "learner"].map((id) => ({ id, voter: id !== "learner" }));
     const tell = serverGauges({

@@ -15,17 +15,17 @@ function leaderOf(catalog: Catalog, members: readonly object[] = []): InitialRes
 }
 
 describe("a leader that knows no server with -restore", () => {
-  it("begins a new cluster", () => leaderOf(new Catalog()).run());
+  it("InitialRestore lets a new cluster start when no server has -restore", () => leaderOf(new Catalog()).run());
 
-  it("does not begin empty if such a server was lost in the middle of its restore", async () => {
+  it("InitialRestore rejects an empty start when the restoring server was lost mid-restore", async () => {
     const catalog = new Catalog();
     catalog.apply(1, { kind: "restoreBegin", id: "r", onlyIfNew: true });
-    await assert.rejects(leaderOf(catalog).run(), /one has begun, but is gone/);
+    await assert.rejects(leaderOf(catalog).run(), /the server that began the restore is gone/);
   });
 });
 
 describe("a leader whose servers have different files", () => {
-  it("restores none of them, and names them", async () => {
+  it("InitialRestore rejects differing -restore files and reports each server's hash", async () => {
     const holder = (name: string, restore: string) => ({
       ...lonelyMember(name, "10.0.0.1", 8301, { role: "consul", dc: "dc1", id: name, port: "8300", restore }),
     });

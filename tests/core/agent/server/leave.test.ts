@@ -8,7 +8,7 @@ import { members, servers } from "../described.ts";
 import { silent } from "../../../support/raft-driver.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 
-describe("a server that is told to leave", () => {
+describe("the quorum check before a server leaves", () => {
   const fault = (raft: string, seen: string, lost: readonly string[] = []): string | undefined =>
     leaveFault({
       self: "a",
@@ -18,39 +18,49 @@ describe("a server that is told to leave", () => {
       connected: (id) => !lost.includes(id),
     });
   const cases: readonly (readonly [string, string, string, string | undefined])[] = [
-    ["one of three leaves two", "a b c", "a b c", undefined],
-    ["one of two leaves one", "a b", "a b", undefined],
+    ["a server may leave a healthy cluster of three", "a b c", "a b c", undefined],
+    ["a server may leave a healthy cluster of two", "a b", "a b", undefined],
     [
-      "one of three where another failed stays: one of two is no quorum",
+      "a server may not leave a cluster of three in which another has failed",
       "a b c",
       "a b c:failed",
-      "of the 2 other servers with a vote 1 is alive",
+      "of the 2 other voters, 1 is alive",
     ],
-    ["one of two where the other failed stays", "a b", "a b:failed", "of the 1 other servers with a vote 0 are alive"],
-    ["one of two where gossip does not know the other stays", "a b", "a", "of the 1 other servers with a vote 0 are alive"],
     [
-      "one of five where two failed stays: two of four are no quorum",
+      "a server may not leave a cluster of two in which the other has failed",
+      "a b",
+      "a b:failed",
+      "of the 1 other voters, 0 are alive",
+    ],
+    [
+      "a server may not leave a cluster of two when gossip does not know the other",
+      "a b",
+      "a",
+      "of the 1 other voters, 0 are alive",
+    ],
+    [
+      "a server may not leave a cluster of five in which two have failed",
       "a b c d e",
       "a b c d:failed e:failed",
-      "of the 4 other servers with a vote 2 are alive",
+      "of the 4 other voters, 2 are alive",
     ],
-    ["one of five where one failed goes", "a b c d e", "a b c d e:failed", undefined],
+    ["a server may leave a cluster of five in which one has failed", "a b c d e", "a b c d e:failed", undefined],
     [
-      "the only one with a vote stays while a client depends on it",
+      "the only voter may not leave while a client agent depends on it",
       "a",
       "a X",
-      "this is the only server with a vote, and 1 other member depends on it",
+      "this is the only voter, and 1 other member depends on it",
     ],
     [
-      "the only one with a vote stays while servers learn from it",
+      "the only voter may not leave while a non-voter and a client agent depend on it",
       "a b?",
       "a b X",
-      "this is the only server with a vote, and 2 other members depend on it",
+      "this is the only voter, and 2 other members depend on it",
     ],
-    ["the only one with a vote goes when all others went", "a", "a b:left X:left", undefined],
-    ["the only one of all goes", "a", "a", undefined],
-    ["one without a vote goes", "a? b", "a b", undefined],
-    ["one that is in no group goes", "b c", "a b:failed c", undefined],
+    ["the only voter may leave after all other members have left", "a", "a b:left X:left", undefined],
+    ["a server may leave when it is the only member", "a", "a", undefined],
+    ["a non-voting server may leave the cluster", "a? b", "a b", undefined],
+    ["a server outside the Raft configuration may leave", "b c", "a b:failed c", undefined],
   ];
   for (const [name, raft, seen, reason] of cases)
     it(name, () => {
@@ -62,13 +72,13 @@ describe("a server that is told to leave", () => {
       }
     });
 
-  it("stays when the connection to another has closed, though gossip still takes that one for alive", () => {
-    assert.match(fault("a b c", "a b c", ["c"]) ?? "", /^Not leaving: of the 2 other servers with a vote 1 is alive/);
+  it("a leaving server does not count a disconnected peer toward quorum, even if gossip reports it alive", () => {
+    assert.match(fault("a b c", "a b c", ["c"]) ?? "", /^Not leaving: of the 2 other voters, 1 is alive/);
     assert.equal(fault("a b c d", "a b c d", ["d"]), undefined);
   });
 });
 
-describe("an operator who takes a server out", () => {
+describe("Autopilot.remove", () => {
   /**
    * The first `busy` changes find another change under way. `heard` is when the leader last heard
    * from each of the others.
@@ -105,7 +115,7 @@ describe("an operator who takes a server out", () => {
     };
   }
 
-  it("is refused the last one with a vote, in Consul's words", async () => {
+  it("Autopilot.remove rejects the last voter with Consul's error message", async () => {
     const { care: looking, changes } = care("a b?");
     await assert.rejects(looking.remove("a"), {
       code: "rejected",
@@ -115,19 +125,19 @@ describe("an operator who takes a server out", () => {
     assert.deepEqual(changes, []);
   });
 
-  it("is refused one that is not there, and given any other", async () => {
+  it("Autopilot.remove rejects an unknown server ID and removes a known one", async () => {
     const { care: looking, changes } = care("a b");
     await assert.rejects(looking.remove("c"), { message: 'id "c" was not found in the Raft configuration' });
     await looking.remove("b");
     assert.deepEqual(changes, [{ kind: "remove", id: "b" }]);
   });
 
-  it("is refused one without which the rest could not agree to that", async () => {
+  it("Autopilot.remove rejects a removal that leaves no reachable quorum", async () => {
     for (const lost of [-2000, Number.NEGATIVE_INFINITY]) {
       const { care: looking, changes } = care("a b c", 0, { b: 0, c: lost });
       await assert.rejects(looking.remove("b"), {
         code: "rejected",
-        message: /^Not removing the server: of the 2 others with a vote 1 is in reach, which is no quorum/,
+        message: /^Not removing the server: of the 2 other voters, 1 is reachable, which is not a quorum/,
       });
       await looking.remove("c");
       assert.deepEqual(changes, [
@@ -137,7 +147,7 @@ describe("an operator who takes a server out", () => {
     }
   });
 
-  it("waits its turn while another change is under way, for four seconds", async () => {
+  it("Autopilot.remove retries for up to 4s while another membership change is in progress", async () => {
     const soon = care("a b", 3);
     const removed = soon.care.remove("b");
     await settle();

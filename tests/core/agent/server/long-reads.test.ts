@@ -90,8 +90,8 @@ class World {
 
 const nothingHeld = { entries: 0, waiters: 0, rendered: 0, renderedBytes: 0 };
 
-describe("a read whose answer is long", () => {
-  it("leaves turns to others, also among many that are quickly made", async () => {
+describe("QueryCache with large results", () => {
+  it("QueryCache yields to the event loop between many large reads that each finish quickly", async () => {
     const world = new World();
     function* renderLong() {
       yield;
@@ -102,7 +102,7 @@ describe("a read whose answer is long", () => {
     assert.equal(world.rendered, 100);
   });
 
-  it("refuses no watcher, and no other reader, because thousands watch with other permissions", async () => {
+  it("QueryCache rejects no large read while 1,500 distinct blocking queries are queued", async () => {
     const world = new World();
     function* renderLong() {
       yield;
@@ -117,7 +117,7 @@ describe("a read whose answer is long", () => {
     assert.deepEqual(new Set((await reads).map(({ status }) => status)), new Set(["fulfilled"]));
   });
 
-  it("gives others their turn, and shows the state that it began with", async () => {
+  it("QueryCache yields during a large read and returns the state at its start", async () => {
     const world = new World();
     const read = world.begin();
     let written = 0;
@@ -126,7 +126,7 @@ describe("a read whose answer is long", () => {
     assert.deepEqual(read, { keys: rows, index: rows });
   });
 
-  it("is made once for all who ask while nothing changes, and then kept", async () => {
+  it("QueryCache encodes a large result once for concurrent readers and caches it", async () => {
     const world = new World();
     const first = world.begin();
     let later: ReturnType<World["begin"]> | undefined;
@@ -139,7 +139,7 @@ describe("a read whose answer is long", () => {
     assert.equal(world.queryCache.now<Page>("list")?.rendered.keys, rows);
   });
 
-  it("shows what was written before it was asked for, though the answer of before is still being made", async () => {
+  it("QueryCache does not give a read that follows a write an older large result still being encoded", async () => {
     const world = new World();
     const first = world.begin();
     let second: ReturnType<World["begin"]> | undefined;
@@ -152,7 +152,7 @@ describe("a read whose answer is long", () => {
     assert.deepEqual([first.index, second?.index], [rows, rows + 1]);
   });
 
-  it("waits for a change, and costs nothing until there is one", async () => {
+  it("QueryCache does no further work for a large blocking query until its result changes", async () => {
     const world = new World();
     const reads = [1, 2, 3].map(() => world.begin({ minIndex: rows, wait: 0 }));
     await world.finish();
@@ -168,7 +168,7 @@ describe("a read whose answer is long", () => {
     assert.equal(world.catalog.watches.size, 1);
   });
 
-  it("is not made again for each write below it: between two for who waits is a pause, and the next shows what was written", async () => {
+  it("QueryCache throttles re-encoding a large result for blocking queries, but not for plain reads", async () => {
     const world = new World();
     const watcher = world.begin({ minIndex: rows, wait: 60 * second });
     await world.finish();
@@ -189,7 +189,7 @@ describe("a read whose answer is long", () => {
     assert.deepEqual(late, { keys: rows + 11, index: rows + 11 });
   });
 
-  it("is not put off beyond the end of a wait", async () => {
+  it("QueryCache does not throttle a large blocking query beyond its wait time", async () => {
     const world = new World();
     const watchers = [400, 600].map((wait) => world.begin({ minIndex: rows, wait: wait * second }));
     // The server is so slow that the pause would last longer than the first watcher waits.
@@ -204,7 +204,7 @@ describe("a read whose answer is long", () => {
     for (const read of watchers) assert.deepEqual(read, { keys: rows + 1, index: rows + 1 });
   });
 
-  it("returns what there is when its wait ends, also when that has to be made again", async () => {
+  it("QueryCache returns the up-to-date large result when a blocking query times out", async () => {
     const world = new World();
     const read = world.begin({ minIndex: rows + 100, wait: 5 * second });
     await world.finish();
@@ -218,7 +218,7 @@ describe("a read whose answer is long", () => {
     assert.deepEqual(read, { keys: rows + 1, index: rows + 1 });
   });
 
-  it("is given up when nobody waits for it any more", async () => {
+  it("QueryCache abandons encoding a large result when its last reader cancels", async () => {
     const world = new World();
     const client = new AbortController();
     const read = world.begin({ minIndex: 0, wait: 0, cancel: client.signal });
@@ -233,7 +233,7 @@ describe("a read whose answer is long", () => {
     assert.equal(world.catalog.watches.topicCount, 0);
   });
 
-  it("ends when the agent stops, and holds nothing of the state", async () => {
+  it("QueryCache.stop rejects pending large reads and releases their state", async () => {
     const world = new World();
     const reads = [world.begin(), world.begin({ minIndex: rows, wait: 0 })];
     await settle();

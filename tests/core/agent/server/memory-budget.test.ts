@@ -42,8 +42,8 @@ function server() {
   return { state, levels, catalog, budget, tickAfter };
 }
 
-describe("the budget of memory", () => {
-  it("neither refuses nor warns because of garbage or the log", () => {
+describe("MemoryBudget", () => {
+  it("MemoryBudget neither rejects nor warns because of garbage or the Raft log", () => {
     const { state, levels, budget, tickAfter } = server();
     state.log = 80;
     for (let round = 0; round < 20; round++) {
@@ -54,7 +54,7 @@ describe("the budget of memory", () => {
     assert.deepEqual(levels, []);
   });
 
-  it("forces no collection while little memory is in use", () => {
+  it("MemoryBudget forces no garbage collection while memory use is low", () => {
     const { state, budget, tickAfter } = server();
     state.garbage = 50;
     for (let round = 0; round < 100; round++) budget.admit(put(`${round}`, ""), mebibyte);
@@ -62,7 +62,7 @@ describe("the budget of memory", () => {
     assert.equal(state.collections, 0);
   });
 
-  it("warns at 70 %, refuses above 85 %, and takes writes again after a deletion", () => {
+  it("MemoryBudget warns above 70%, rejects writes above 85%, and recovers after a deletion", () => {
     const { state, levels, budget, tickAfter } = server();
     state.live = 75;
     tickAfter(2000);
@@ -75,7 +75,7 @@ describe("the budget of memory", () => {
     assert.deepEqual(levels, ["warn", "error", "info"]);
   });
 
-  it("lets a full cluster do all that adds no data", () => {
+  it("a full MemoryBudget admits only commands that add no data, and truncates failing check output", () => {
     const { state, catalog, budget, tickAfter } = server();
     for (const command of [put("a", "12"), web("passing", "ok")]) catalog.apply(catalog.lastIndex + 1, command);
     state.live = 90;
@@ -95,14 +95,14 @@ describe("the budget of memory", () => {
     assert.deepEqual(budget.admit(web("critical", "x".repeat(4096)), 10), web("critical", cut));
   });
 
-  it("refuses keys beyond the size of a snapshot, however much memory there is", () => {
+  it("MemoryBudget rejects KV writes that would exceed the snapshot size limit", () => {
     const { catalog, budget } = server();
     Object.defineProperty(catalog, "unsharedBytes", { value: { indexes: 0, values: 440 * mebibyte } });
     assert.throws(() => budget.admit(put("a", ""), 10), /would not fit into a snapshot/);
     budget.admit(remove, 10);
   });
 
-  it("lets a full cluster change its ACL records, but not without end", () => {
+  it("a full MemoryBudget admits a limited volume of ACL updates", () => {
     const { state, catalog, budget, tickAfter } = server();
     const record = { id: "p", name: "p", description: "", rules: "", datacenters: [], hash: utf8("") };
     const change = { kind: "aclPut", table: "policies", record } as unknown as Command;
@@ -123,7 +123,7 @@ describe("the budget of memory", () => {
     budget.admit(change, mebibyte / 4);
   });
 
-  it("lets a restore use the reserve, and ends one that would exceed it", () => {
+  it("MemoryBudget lets a restore use the reserve and rejects one that would exceed it", () => {
     const { state, budget } = server();
     const chunk: Command = { kind: "restoreChunk", id: "r", at: 0, bytes: utf8("") };
     Object.assign(state, { live: 200, garbage: 90 });
@@ -133,8 +133,8 @@ describe("the budget of memory", () => {
   });
 });
 
-describe("the memory that a restore needs again", () => {
-  it("includes the names of keys until their tombstones are reaped", () => {
+describe("Catalog.unsharedBytes", () => {
+  it("Catalog.unsharedBytes counts key names until their tombstones are reaped", () => {
     const catalog = new Catalog();
     const key = "k".repeat(5000);
     const counted = (command: Command) => {
@@ -149,7 +149,7 @@ describe("the memory that a restore needs again", () => {
 });
 
 describe("a catalog that is read from a snapshot", () => {
-  it("shares its rows with its changes, and with the state that it replaces", () => {
+  it("a restored catalog shares row objects with its change log and with the state it replaces", () => {
     const catalog = new Catalog();
     catalog.apply(1, web("passing", "ok"));
     const restoredInto = (target: Catalog) => {

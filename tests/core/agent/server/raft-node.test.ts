@@ -47,8 +47,8 @@ async function follower(formats = new Map<string, number>()) {
 
 const heartbeat: RaftMessage = { kind: "heartbeat", from: "b", to: "a", term: 1, commit: 0, round: 1 };
 
-describe("a server of a group", () => {
-  it("proposes no command that a server of an earlier release would not know", async () => {
+describe("RaftNode", () => {
+  it("RaftNode.write rejects a command that a server of an earlier release cannot apply", async () => {
     const formats = new Map<string, number>();
     const { group, clock } = await follower(formats);
     group.bootstrap(["a", "b"].map((id) => ({ id, address: `${id}:8300`, voter: true })));
@@ -66,7 +66,7 @@ describe("a server of a group", () => {
     await group.stop();
   });
 
-  it("takes a message from the server that it names as its sender, and from no other", async () => {
+  it("RaftNode ignores a malformed message or one whose sender differs from the connection's peer", async () => {
     const { group, sent, leaders, clock } = await follower();
     group.receive("c", encodeMessage(heartbeat));
     group.receive("b", new Uint8Array(3));
@@ -77,7 +77,7 @@ describe("a server of a group", () => {
     assert.deepEqual([leaders, sent], [["b"], ["heartbeatReply to b"]]);
   });
 
-  it("refuses what a leader decided, where another leads: its successor gave every session its full time again", async () => {
+  it("RaftNode.write on a follower rejects a session expiry instead of forwarding it", async () => {
     const { group, sent, clock } = await follower();
     group.receive("b", encodeMessage(heartbeat));
     await clock.advance(10);

@@ -25,13 +25,13 @@ const known: Configuration = { servers: [voter("a", 1), voter("b", 2), voter("c"
 const parse = (content: string): Configuration => parsePeers(utf8(content), known);
 
 describe("peers.json", () => {
-  it("names servers by ID, address and suffrage", () => {
+  it("parsePeers reads id, address and non_voter from peers.json in any letter case", () => {
     const content =
       '[{"id":"b","address":"127.0.0.1:2","non_voter":false},{"ID":"n","Address":"127.0.0.1:9","NON_VOTER":true,"x":1}] rest';
     assert.deepEqual(parse(content).servers, [voter("b", 2), { ...voter("n", 9), voter: false }]);
   });
 
-  it("in the old form names servers by the addresses they have in the last configuration", () => {
+  it("parsePeers resolves a legacy address-only peers.json against the last Raft configuration", () => {
     assert.deepEqual(parse('["127.0.0.1:3", "127.0.0.1:1"]').servers, [voter("c", 3), voter("a", 1)]);
   });
 
@@ -55,12 +55,12 @@ describe("peers.json", () => {
     ['[{"address":[]}]', "json: cannot unmarshal array into Go struct field configEntry.address of type raft.ServerAddress"],
     ['[{"non_voter":"yes"}]', "json: cannot unmarshal string into Go struct field configEntry.non_voter of type bool"],
   ] as const) {
-    it(`with ${content === "" ? "nothing in it" : content} is refused in Consul's words`, () => {
+    it(`parsePeers rejects a peers.json with ${content === "" ? "nothing in it" : content}`, () => {
       assert.throws(() => parse(content), { code: "config-invalid", message: `recovery failed to parse peers.json: ${problem}` });
     });
   }
 
-  it("with anything in it gives a group that can decide, or is refused", () => {
+  it("parsePeers returns a valid Raft configuration or an AgentError for random input", () => {
     const refusedOrSound = (content: Uint8Array): void => {
       try {
         const { servers } = parsePeers(content, known);
@@ -84,19 +84,19 @@ describe("peers.json", () => {
     );
   });
 
-  it("of any size is read or refused without holding more than a megabyte", () => {
+  it("parsePeers rejects a peers.json larger than 1 MiB", () => {
     assert.throws(() => parsePeers(new Uint8Array(1024 * 1024 + 1), known), { message: /exceeds 1048576 bytes/ });
   });
 });
 
 describe("the record of a recovery", () => {
-  it("comes back as it was written, and other bytes are no record", () => {
+  it("the Raft recovery record round-trips, and decodeRecovered rejects random bytes", () => {
     const recovered = { configuration: known, term: recoveryTerms };
     assert.deepEqual(decodeRecovered(encodeRecovered(recovered)), recovered);
     fc.assert(fc.property(fc.uint8Array(), (bytes) => decodeRecovered(bytes) === undefined));
   });
 
-  it("begins in a term that is above all of the old group's, the same on servers some terms apart", () => {
+  it("recoveryTerm picks the same higher term on servers whose terms differ", () => {
     fc.assert(
       fc.property(fc.nat(1_000_000), fc.nat(1_000_000), (one, other) => {
         const [first, second] = [one, other].map((term) =>
@@ -133,15 +133,15 @@ function stopping(files: FileStore, changes: number): FileStore {
   };
 }
 
-describe("recovery", () => {
-  it("at the first start removes a left-over peers.json and explains the file", async () => {
+describe("peers.json recovery", () => {
+  it("a server's first start deletes a leftover peers.json and writes peers.info", async () => {
     const { files } = memoryStorage();
     await files.put(peersName, utf8("[]"));
     assert.equal(await recover({ files, logger }, nothing), undefined);
     assert.deepEqual(await files.list("raft/"), [peersInfoName]);
   });
 
-  it("is refused where there never was a group", async () => {
+  it("peers.json recovery is rejected on a server without Raft state", async () => {
     const { files } = memoryStorage();
     await files.put(peersInfoName, utf8(""));
     await files.put(peersName, utf8('[{"id":"a","address":"127.0.0.1:1"}]'));
@@ -151,7 +151,7 @@ describe("recovery", () => {
     assert.deepEqual(await files.list("raft/"), [peersInfoName, peersName]);
   });
 
-  it("leaves a file that it cannot follow, and the configuration as it was", async () => {
+  it("peers.json recovery from an invalid file fails and records no new configuration", async () => {
     const { files } = memoryStorage();
     await files.put(peersInfoName, utf8(""));
     await files.put(peersName, utf8("[]"));
@@ -160,7 +160,7 @@ describe("recovery", () => {
     assert.equal(await recover({ files, logger }, held), undefined);
   });
 
-  it("killed at any step leaves the old configuration or the new, and comes to the new when started again", async () => {
+  it("peers.json recovery that is killed at any step completes on the next start", async () => {
     const content = utf8('["127.0.0.1:2"]');
     const expected = { configuration: { servers: [voter("b", 2)] }, term: recoveryTerms };
     for (let changes = 0; changes <= 2; changes++) {
@@ -178,14 +178,14 @@ describe("recovery", () => {
     }
   });
 
-  it("a second time, after the first group went on, begins in a later term", () => {
+  it("recoveryTerm picks a later term for a second recovery once the cluster has advanced", () => {
     const first = { configuration: known, term: recoveryTerms };
     const since = { ...held, hardState: { term: recoveryTerms + 7, votedFor: "b" } };
     assert.equal(recoveryTerm(since, first), 2 * recoveryTerms);
     assert.equal(recoveryTerm({ ...since, hardState: { term: recoveryTerms, votedFor: undefined } }, first), recoveryTerms);
   });
 
-  it("is over once a later snapshot has the configuration", async () => {
+  it("peers.json recovery deletes its record once a snapshot from a later term exists", async () => {
     const { files } = memoryStorage();
     await files.put(peersInfoName, utf8(""));
     const recovered = { configuration: { servers: [voter("b", 2)] }, term: recoveryTerms };
@@ -200,13 +200,13 @@ describe("recovery", () => {
     assert.deepEqual(await files.list("raft/"), [peersInfoName]);
   });
 
-  it("whose record is corrupt stops the start instead of resuming the lost group", async () => {
+  it("a corrupt raft/recovered record fails startup", async () => {
     const { files } = memoryStorage();
     await files.put(recoveredName, utf8("rubbish"));
     await assert.rejects(recover({ files, logger }, held), { code: "storage-failed", message: /raft\/recovered/ });
   });
 
-  it("gives the machine the new configuration and term, which it writes before it says anything", async () => {
+  it("loadRaft adopts the recovered configuration and writes the new term before it sends any message", async () => {
     const store = new MemoryRaftStore();
     await store.write({ hardState: held.hardState, entries: held.entries });
     const { machine } = await loadRaft(store, memoryStorage().snapshots, {

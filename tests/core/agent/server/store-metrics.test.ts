@@ -2,7 +2,7 @@ import { StoreMetrics } from "../../../../core/agent/server/raft/store-metrics.t
 import { createMetrics } from "../../../../adapters/shared/metrics.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 
-describe("reads of services", () => {
+describe("StoreMetrics", () => {
   const counted = () => {
     const metrics = createMetrics({ wall: () => 0, monotonic: () => 0 });
     const shown = (): readonly string[] =>
@@ -10,7 +10,7 @@ describe("reads of services", () => {
     return { store: new StoreMetrics(metrics), shown };
   };
 
-  it("are counted by name and tag, and apart where nobody was found", () => {
+  it("StoreMetrics counts service queries by name and tag, and empty results as not-found", () => {
     const { store, shown } = counted();
     store.onQuery({ kind: "serviceInstances", service: "web" }, true);
     store.onQuery({ kind: "checkedInstances", service: "web", passingOnly: false, tags: ["v1"] }, false);
@@ -26,7 +26,7 @@ describe("reads of services", () => {
     );
   });
 
-  it("of names without end do not take memory without end", () => {
+  it("StoreMetrics keeps at most 10,000 counters however many service names are queried", () => {
     const { store, shown } = counted();
     for (let number = 0; number < 20_000; number++)
       store.onQuery({ kind: "serviceInstances", service: `s${number}`, tags: [`t${number}`] }, false);

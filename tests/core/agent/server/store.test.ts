@@ -135,14 +135,14 @@ describe("a request for another datacenter", () => {
     ["renewSession", ["s", where], (store) => store.renewSession("s", where)],
   ];
   for (const [method, args, act] of acts)
-    it(`is put to that datacenter as it is: ${method}; without a leader here, too`, async () => {
+    it(`ServerStore.${method} forwards to another datacenter unchanged, even without a local leader`, async () => {
       const follower = new Follower();
       follower.leader = undefined;
       assert.equal(await act(follower.store), `dc2 ${method}`);
       assert.deepEqual([follower.remote, follower.asked], [[[method, ...args]], []]);
     });
 
-  it("that nobody knows is refused in Consul's words", async () => {
+  it('ServerStore rejects a read for an unknown datacenter with "No path to datacenter"', async () => {
     const unknown = { datacenter: "dc9", consistency: "default" } as const;
     await assert.rejects(new Follower().store.read<"kvGet">(query, unknown), {
       code: "no-datacenter",
@@ -168,13 +168,13 @@ describe("a leader's renewal of a session", () => {
     return { clock, renewed, store };
   };
 
-  it("is confirmed while its lease holds", async () => {
+  it("the leader renews a session without a quorum check while its lease is valid", async () => {
     const { renewed, store } = leader(true, () => Promise.reject(new Error("nobody need be asked")));
     assert.equal(await store.renewSession("s"), true);
     assert.deepEqual(renewed, ["s"]);
   });
 
-  it("is confirmed without a lease once a majority has said that it still leads", async () => {
+  it("a leader without a lease renews a session only after a quorum confirms its leadership", async () => {
     let answer: (index: number) => void = () => {};
     const { renewed, store } = leader(false, () => new Promise((resolve) => (answer = resolve)));
     const kept = watched(store.renewSession("s"));
@@ -185,7 +185,7 @@ describe("a leader's renewal of a session", () => {
     assert.deepEqual(renewed, ["s"]);
   });
 
-  it("is refused when it is no longer the leader", async () => {
+  it("a deposed leader rejects a session renewal", async () => {
     const { clock, renewed, store } = leader(false, () =>
       Promise.reject(new AgentError("no-leader", { message: "leadership was lost" })),
     );
@@ -200,7 +200,7 @@ describe("a leader's renewal of a session", () => {
 describe("a write that reaches the leader through another server", () => {
   const op = { op: "acquire", key: "k", value: utf8("v"), flags: 0, session: "s" } as const;
 
-  it("has the leader's time, also if that server's clock is ahead", async () => {
+  it("the leader stamps a forwarded write with its own time, even if the follower's clock is ahead", async () => {
     const clock = new VirtualClock();
     const proposed: unknown[] = [];
     const store = new ServerStore({
@@ -232,14 +232,14 @@ describe("a write that reaches the leader through another server", () => {
 });
 
 describe("a follower's write", () => {
-  it("is carried out by the leader, whose answer comes back", async () => {
+  it("a follower forwards a write to the leader and returns its result", async () => {
     const follower = new Follower();
     follower.answers = [{ kind: "took", effect: true }];
     assert.deepEqual(await follower.store.write(barrier), { kind: "took", effect: true });
     assert.deepEqual(follower.asked, [{ to: "leader", request: { kind: "write", command: encode(barrier) } }]);
   });
 
-  it("that is refused there says that it was forwarded, as a value and as an error", async () => {
+  it('a follower prefixes the leader\'s rejection of a write with "rpc error making call"', async () => {
     const follower = new Follower();
     follower.answers = [{ kind: "rejected", message: "Missing node registration" }];
     assert.deepEqual(await follower.store.write(barrier), {
@@ -252,9 +252,9 @@ describe("a follower's write", () => {
 
   for (const [name, error] of [
     ["was never sent", failure("connection-refused", "no connection")],
-    ["met a server that does not lead", failure("no-leader", "No cluster leader")],
+    ["reached a non-leader", failure("no-leader", "No cluster leader")],
   ] as const)
-    it(`that ${name} is tried again`, async () => {
+    it(`a follower retries a forwarded write that ${name}`, async () => {
       const follower = new Follower();
       follower.answers = [error, error, { kind: "done" }];
       const write = watched(follower.store.write(barrier));
@@ -264,18 +264,18 @@ describe("a follower's write", () => {
     });
 
   for (const [name, error] of [
-    ["whose answer was lost", failure("connection-closed", "EOF")],
-    ["that took too long", failure("timeout", "late")],
+    ["whose response was lost", failure("connection-closed", "EOF")],
+    ["that timed out", failure("timeout", "late")],
     ["that may be committed by the next leader", failure("leadership-lost", leadershipLost)],
   ] as const)
-    it(`${name} is not tried again: it may have been carried out`, async () => {
+    it(`a follower does not retry a forwarded write ${name}`, async () => {
       const follower = new Follower();
       follower.answers = [error];
       await assert.rejects(follower.store.write(barrier), { message: `rpc error making call: ${error.message}` });
       assert.equal(follower.asked.length, 1);
     });
 
-  it("waits for a leader, goes on when there is one, and gives up after rpc_hold_timeout", async () => {
+  it("a follower holds a write until a leader is elected, for at most rpc_hold_timeout", async () => {
     const follower = new Follower();
     follower.leader = undefined;
     follower.answers = [{ kind: "done" }];
@@ -297,7 +297,7 @@ describe("a follower's write", () => {
     assert.equal(follower.clock.pending, 0);
   });
 
-  it("that nobody takes ends after rpc_hold_timeout, and with the agent", async () => {
+  it("a follower fails an undeliverable write after rpc_hold_timeout or on stop", async () => {
     const follower = new Follower();
     follower.answers = [failure("connection-refused", "no connection")];
     const refused = assert.rejects(follower.store.write(barrier), { code: "no-leader" });
@@ -316,7 +316,7 @@ describe("a follower's read", () => {
 
   const nodes = { kind: "nodes" } as never;
 
-  it("that may be stale asks nobody, once it has caught up, and says how stale", async () => {
+  it("a caught-up follower serves stale reads locally and reports its last leader contact", async () => {
     const follower = new Follower();
     follower.answers = [10];
     follower.store.onLeader();
@@ -330,7 +330,7 @@ describe("a follower's read", () => {
     assert.deepEqual(follower.asked, []);
   });
 
-  it("that may be stale does not deny what the log of a server that has just started may hold", async () => {
+  it("a newly started follower serves no stale read until it has caught up with the leader", async () => {
     const follower = new Follower();
     follower.leader = undefined;
     assert.equal(follower.store.isFresh("stale"), false);
@@ -351,7 +351,7 @@ describe("a follower's read", () => {
   });
 
   for (const consistency of ["default", "consistent"] as const)
-    it(`of ${consistency} consistency waits until its catalog has what the leader had`, async () => {
+    it(`a follower serves a ${consistency} read only after applying the leader's read index`, async () => {
       const follower = new Follower();
       follower.answers = [12];
       const read = watched(follower.store.read(keys, { consistency }));
@@ -363,7 +363,7 @@ describe("a follower's read", () => {
       assert.deepEqual(follower.asked[0]?.request, { kind: "readIndex", consistent: consistency === "consistent" });
     });
 
-  it("shares the question with all that come while one is out, but not the one that is out", async () => {
+  it("a follower batches reads that arrive during a read index request into one new request", async () => {
     const follower = new Follower();
     let answer: (index: number) => void = () => {};
     follower.answers = [new Promise((resolve) => (answer = resolve as never)), 10];
@@ -377,7 +377,7 @@ describe("a follower's read", () => {
     assert.equal(follower.asked.length, 2);
   });
 
-  it("is tried again after a lost answer, since that does no harm", async () => {
+  it("a follower retries a read index request after a closed connection", async () => {
     const follower = new Follower();
     follower.answers = [failure("connection-closed", "EOF"), 10];
     const read = watched(follower.store.read(keys, { consistency: "default" }));
@@ -394,7 +394,7 @@ describe("a follower whose leader is deposed", () => {
     follower.store.onLeader();
   };
 
-  it("asks the successor at once what it had asked the old one in order to read, and what waited behind that", async () => {
+  it("a follower resends pending and queued reads to a new leader immediately", async () => {
     const follower = new Follower();
     follower.answers = [never, 10];
     const reads = Array.from({ length: 3 }, () => watched(follower.store.read(keys, { consistency: "default" })));
@@ -413,7 +413,7 @@ describe("a follower whose leader is deposed", () => {
     assert.equal(follower.clock.pending, 0);
   });
 
-  it("waits for the old leader's word on a write as long as nobody else leads, then rpc_hold_timeout, and never asks another", async () => {
+  it("a follower fails a write pending at a deposed leader rpc_hold_timeout after the next is elected", async () => {
     const follower = new Follower();
     follower.answers = [never];
     const write = watched(follower.store.write(barrier));
@@ -431,7 +431,7 @@ describe("a follower whose leader is deposed", () => {
     assert.equal(follower.clock.pending, 0);
   });
 
-  it("tells what the old leader says of a write, though another leads", async () => {
+  it("a follower returns a deposed leader's result for a forwarded write", async () => {
     const follower = new Follower();
     let answer: (result: unknown) => void = () => {};
     follower.answers = [new Promise((resolve) => (answer = resolve))];
@@ -443,7 +443,7 @@ describe("a follower whose leader is deposed", () => {
     assert.equal(follower.clock.pending, 0);
   });
 
-  it("reads again when the old leader said that it ends; a write may have been carried out", async () => {
+  it("a follower retries a read but not a write when the leader is shutting down", async () => {
     const follower = new Follower();
     const ends = failure("closed", "The agent is shutting down");
     follower.answers = [ends, 10];
@@ -501,7 +501,7 @@ describe("a leader whose disk is behind those of its followers", () => {
     }
   }
 
-  it("answers a default read once it has applied what is committed, since a follower may have shown it", async () => {
+  it("the leader serves a default read only after applying all committed entries", async () => {
     const leading = new Leading();
     assert.equal(leading.store.isFresh("default"), false);
     const read = watched(leading.store.read(keys, { consistency: "default" }));
@@ -512,23 +512,23 @@ describe("a leader whose disk is behind those of its followers", () => {
     assert.equal(leading.store.isFresh("default"), true);
   });
 
-  it("sends followers that ask to what is committed", async () => {
+  it("the leader returns its commit index, not its applied index, as the read index", async () => {
     assert.equal(await new Leading().store.serve({ kind: "readIndex", consistent: false }, "other"), 6);
   });
 });
 
-describe("a request that waits for a leader, when its client goes", () => {
+describe("cancellation of a request that waits for a leader", () => {
   const query = { kind: "kvGet", key: "k" } as const;
   const request = { key: "x", query, options: { consistency: "default" }, render: () => ({}) } as const;
   const acts: readonly (readonly [string, number, (store: ServerStore, cancel: CancelSource) => Promise<unknown>])[] = [
     ["a read", 1000, (store, cancel) => store.read<"kvGet">(query, { consistency: "consistent", cancel })],
     ["a shared read", 1000, (store, cancel) => store.readShared(request, { minIndex: 0, wait: 0, cancel })],
     ["a write", 1000, (store, cancel) => store.write(barrier, { cancel })],
-    ["a renewal", 1000, (store, cancel) => store.renewSession("s", { cancel })],
+    ["a session renewal", 1000, (store, cancel) => store.renewSession("s", { cancel })],
     ["a blocking query", 0, (store, cancel) => store.readShared(request, { minIndex: 5, wait: 1000, cancel })],
   ];
   for (const [what, grace, act] of acts)
-    it(`is given up ${grace === 0 ? "at once" : "a second later"}, and leaves no timer: ${what}`, async () => {
+    it(`ServerStore without a leader drops ${what} on cancellation, ${grace === 0 ? "at once" : "a second later"}`, async () => {
       const follower = new Follower();
       follower.leader = undefined;
       const client = new CancelSource();
@@ -540,11 +540,11 @@ describe("a request that waits for a leader, when its client goes", () => {
         assert.equal(asked.done, false);
         await follower.pass(50);
       }
-      await assert.rejects(asked.promise, /The client went away/);
+      await assert.rejects(asked.promise, /The client disconnected/);
       assert.equal(follower.clock.pending, 0);
     });
 
-  it("is answered, when there is a leader in time", async () => {
+  it("ServerStore completes a cancelled read if a leader appears within the grace period", async () => {
     const follower = new Follower();
     follower.leader = undefined;
     follower.answers = [5];
@@ -561,7 +561,7 @@ describe("a request that waits for a leader, when its client goes", () => {
 });
 
 describe("requests between servers", () => {
-  it("come back as they went out; anything else is none", () => {
+  it("decodeRequest round-trips server-to-server requests and rejects malformed ones", () => {
     const attempt = { number: 1, by: "a", servers: [{ id: "a", address: "10.0.0.1:8300", voter: true }] };
     const requests: ServerRequest[] = [
       { kind: "write", command: encode(barrier) },

@@ -11,11 +11,11 @@ const folder = temporaryFolder();
 const exec = (command: string): string => `provider=exec command=${JSON.stringify(command)}`;
 
 describe("provider=exec", () => {
-  play("joins three agents, and tells the command which pool they look for", (scene) =>
+  play("provider=exec joins three agents and passes the pool and datacenter to the command", (scene) =>
     threeJoin(scene, async (port) => exec(`[ $CONSUL_JOIN_POOL.$CONSUL_JOIN_DATACENTER = lan.dc1 ] && echo 127.0.0.1:${port}`)),
   );
 
-  it("reads standard output alone", async () => {
+  it("provider=exec reads addresses only from standard output", async () => {
     assert.deepEqual(await find(exec("echo warning >&2; printf 'a:1 b,c\\r\\n[::1]:2'")), ["[::1]:2", "a:1", "b", "c"]);
   });
 
@@ -27,9 +27,9 @@ describe("provider=exec", () => {
     ["printf '\\377\\033[2J'", /are not HOST/],
     ["cat", /found no addresses/],
   ] as const)
-    it(`reports the command ${command}`, () => assert.rejects(find(exec(command)), error));
+    it(`provider=exec reports an error for the command ${command}`, () => assert.rejects(find(exec(command)), error));
 
-  it("kills a command that hangs when the agent stops", async () => {
+  it("provider=exec kills a hanging command when discovery is cancelled", async () => {
     const [path, cancel] = [join(folder, "pid"), new CancelSource()];
     const ended = assert.rejects(find(exec(`echo $$ >${path}; exec sleep 600`), "lan", cancel), /cancel/);
     const pid = await insist(() => readFile(path, "utf8").catch(() => ""), Boolean);
@@ -49,7 +49,7 @@ describe("provider=file", () => {
     return `provider=file path=${join(folder, name)}`;
   };
 
-  play("joins three agents, one of which is added after the retries have ended", async (scene) => {
+  play("provider=file joins an agent that is added to the file after retry_join has succeeded", async (scene) => {
     const server = await scene.agent();
     const client = await scene.agent({ server: false, retry_join: [file("seeds", `${server.joinAddress}`)] });
     const late = await scene.agent({ bootstrap_expect: 3 });
@@ -58,24 +58,24 @@ describe("provider=file", () => {
     await together([server, client, late]);
   });
 
-  it("leaves out comments, and words that are no addresses", async () => {
+  it("provider=file skips comments and invalid addresses", async () => {
     assert.deepEqual(await find(file("odd", "\ufeffa # b\r\n\n#c\nd:99999 <e> f:1")), ["a", "f:1"]);
   });
 
-  it("refuses a missing file, a huge one, a folder and a device", async () => {
+  it("provider=file rejects a missing file, an oversized file, a directory and a device", async () => {
     await assert.rejects(find(`provider=file path=${folder}/none`), /none: no such file/);
     for (const entry of [file("huge", "a\n".repeat(200_000)), `provider=file path=${folder}`, "provider=file path=/dev/zero"])
       await assert.rejects(find(entry), /must be a regular file of at most/);
   });
 });
 
-describe("a file with credentials", () => {
+describe("auto-join credentials files", () => {
   for (const entry of [
     "http url=http://127.0.0.1:1 token_file",
     "consul address=127.0.0.1:1 ca_file",
     "atlas infrastructure=me/a endpoint=127.0.0.1:1 token=s3cret ca_file",
     "gce project_name=p tag_value=v credentials_file",
   ])
-    it(`may not be a device: ${entry}`, () =>
+    it(`auto-join rejects a device as a credentials file: ${entry}`, () =>
       assert.rejects(find(`provider=${entry}=/dev/null`), /must be a regular file of at most/));
 });

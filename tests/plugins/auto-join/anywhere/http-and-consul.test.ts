@@ -23,18 +23,18 @@ async function serve(scene: Scene, body: string, status = "200 OK", tls?: TlsOpt
 }
 
 describe("provider=http", () => {
-  play("joins three agents", (scene) =>
+  play("provider=http joins three agents", (scene) =>
     threeJoin(scene, async (port) => `provider=http url=${(await serve(scene, `["127.0.0.1:${port}"]`)).url}`),
   );
 
-  play("follows the field through lists, at a URL with an address template", async (scene) => {
+  play("provider=http follows `field` through JSON arrays and expands an address template in the URL", async (scene) => {
     const { url } = await serve(scene, JSON.stringify({ all: [{ ip: "a" }, { ip: ["b", 7] }, { ip: null }, null, "c", {}] }));
     const template = url.replace("127.0.0.1", "{{ GetAllInterfaces | include `network` `127.0.0.1/32` | attr `address` }}");
     assert.deepEqual(await find(`provider=http url="${template}" field=all.ip`), ["a", "b"]);
     await assert.rejects(find(`provider=http url=${url} field=constructor.name`), /no strings in the field/);
   });
 
-  play("shows its token and certificate only to a server that it trusts", async (scene) => {
+  play("provider=http sends its token and client certificate only to a trusted server", async (scene) => {
     const { url, requests } = await serve(scene, '["a"]', "200 OK", tlsOptions("server", { verifyPeer: true }));
     const [folder, { caPem, certificatePem, keyPem }] = [temporaryFolder(), tlsOptions("client")];
     const [ca, ...others] = Object.entries({ ca: caPem?.[0], cert: certificatePem, key: keyPem, token: "sesame\n" }).map(
@@ -51,7 +51,7 @@ describe("provider=http", () => {
 });
 
 describe("provider=consul", () => {
-  play("joins three agents", (scene) =>
+  play("provider=consul joins three agents", (scene) =>
     threeJoin(scene, async (port) => {
       const other = await scene.agent();
       await other.local.registerService({ name: "seed", port });
@@ -59,7 +59,7 @@ describe("provider=consul", () => {
     }),
   );
 
-  play("chooses instances by tag and health, and addresses by pool", async (scene) => {
+  play("provider=consul selects instances by tag and health, and addresses by gossip pool", async (scene) => {
     const other = await scene.agent();
     for (const node of [
       { Node: "a", Address: "10.0.0.1", TaggedAddresses: { wan: "192.0.2.1" }, Service: { Service: "s", Port: 81 } },
@@ -78,7 +78,7 @@ describe("provider=consul", () => {
     assert.deepEqual(await find(entry), ["127.0.0.1"], "servers are listed without their RPC port");
   });
 
-  play("asks for the datacenter, and leaves out instances of another shape", async (scene) => {
+  play("provider=consul queries the given datacenter and skips malformed instances", async (scene) => {
     const { url, requests } = await serve(
       scene,
       '[null, 1, {"Node": {"Address": {}}}, {"Node": {"Address": "a"}, "Service": 2}]',
@@ -88,14 +88,19 @@ describe("provider=consul", () => {
   });
 });
 
-describe("the providers http and consul report", () => {
+describe("errors of provider=http and provider=consul", () => {
   for (const [name, body, status, error] of [
-    ["a web page", "<html>", "200 OK", /is not JSON/],
-    ["an object", "{}", "200 OK", /is no list/],
-    ["an empty list", "[]", "200 OK", /found no addresses/],
-    ["a huge answer", " ".repeat(2 ** 20 + 1), "200 OK", /is longer than/],
-    ["a refusal, without the token", "sesame is unknown", "403 Forbidden", /403.*: hidden is unknown/],
-    ["endless redirects", "", "302 Found\r\nLocation: /", /status 302/],
+    ["provider=http and provider=consul reject an HTML response", "<html>", "200 OK", /is not JSON/],
+    ["provider=http and provider=consul reject a JSON response that is not an array", "{}", "200 OK", /is not a list/],
+    ["provider=http and provider=consul report an empty list as an error", "[]", "200 OK", /found no addresses/],
+    ["provider=http and provider=consul reject a response above 1 MiB", " ".repeat(2 ** 20 + 1), "200 OK", /is longer than/],
+    [
+      "provider=http and provider=consul report a 403 with the token redacted",
+      "sesame is unknown",
+      "403 Forbidden",
+      /403.*: hidden is unknown/,
+    ],
+    ["provider=http and provider=consul fail on a redirect loop", "", "302 Found\r\nLocation: /", /status 302/],
   ] as const)
     play(name, async (scene) => {
       const { url } = await serve(scene, body, status);

@@ -11,7 +11,7 @@ import { assert, describe, it } from "../../../support/harness.ts";
 import { find, play, runtime, together } from "./scene.ts";
 
 describe("provider=mdns on loopback", () => {
-  play("joins three agents, and another datacenter only over the WAN", async (scene) => {
+  play("provider=mdns joins three agents on the LAN, and another datacenter only over the WAN", async (scene) => {
     // Other runs of this test share the port.
     const entries = [`provider=mdns service=_${crypto.randomUUID()}._tcp`];
     const server = { bootstrap: true, retry_join: entries, retry_join_wan: entries };
@@ -30,7 +30,7 @@ describe("provider=mdns on loopback", () => {
       );
   });
 
-  it("names a wrong key", async () => {
+  it("provider=mdns names the option that has an invalid value", async () => {
     for (const keys of ["timeout=5", "timeout=1h", "v6=maybe", "v4=false v6=0", "service=a..b"])
       await assert.rejects(find(`provider=mdns ${keys}`), new RegExp(`mdns: ${keys.split("=")[0]} `));
   });
@@ -92,8 +92,8 @@ function instance(label: string, hosts: readonly string[], { ttl = 10, txt = "a=
   ];
 }
 
-describe("asking by mDNS", () => {
-  it("completes an instance whose responder tells only what it is asked, and prefers IPv6", async () => {
+describe("mDNS queries", () => {
+  it("provider=mdns sends follow-up queries for missing records and prefers IPv6", async () => {
     const records = instance("a", ["10.0.0.2", "fe80::2", "fd00::2"]);
     const lan = new Lan(({ questions: [asked] = [] }, link) =>
       link.deliver({ answers: records.filter(({ name, type }) => name === asked?.name && type === asked.type) }),
@@ -102,13 +102,13 @@ describe("asking by mDNS", () => {
     assert.deepEqual(await lan.find("v6=false"), ["10.0.0.2:81"]);
   });
 
-  it("asks three times, says where nobody answered, and closes its sockets", async () => {
+  it("provider=mdns gives up after three queries, names the interface and closes its sockets", async () => {
     const lan = new Lan();
-    await assert.rejects(lan.find(), /nobody answered for _consul._tcp.local on eth0/);
+    await assert.rejects(lan.find(), /no agent responded for _consul._tcp.local on eth0/);
     assert.deepEqual([lan.sent.length, lan.members.size], [3, 0]);
   });
 
-  it("finds the honest instance among hostile packets", async () => {
+  it("provider=mdns finds the valid instance among malformed, off-link and unrelated packets", async () => {
     const lan = new Lan((_packet, link) => {
       link.deliver(new Uint8Array(500).fill(0xc0));
       link.deliver({ answers: instance("far", ["10.6.0.1"]) }, { ...neighbour, host: "10.0.1.2" });
@@ -123,15 +123,15 @@ describe("asking by mDNS", () => {
     assert.deepEqual(await lan.find(), ["10.0.0.2:81"]);
   });
 
-  it("reads no more after a burst of long packets", async () => {
+  it("provider=mdns stops reading after a burst of large packets", async () => {
     const lan = new Lan((_packet, link) => {
       for (let count = 0; count < 8; count++) link.deliver(new Uint8Array(9000));
       link.deliver({ answers: instance("late", ["10.0.0.2"]) });
     });
-    await assert.rejects(lan.find(), /nobody answered/);
+    await assert.rejects(lan.find(), /no agent responded/);
   });
 
-  it("keeps 256 instances of a flood", async () => {
+  it("provider=mdns keeps at most 256 instances from a flood of responses", async () => {
     const lan = new Lan((_packet, link) => {
       for (let packet = 0; packet < 30; packet++)
         link.deliver({
@@ -142,8 +142,8 @@ describe("asking by mDNS", () => {
   });
 });
 
-describe("announcing by mDNS", () => {
-  it("answers only its own questions from its own link, within a limit, until it is stopped", async () => {
+describe("the mDNS responder", () => {
+  it("the mDNS responder answers only on-link queries for its service, rate-limited, until stopped", async () => {
     const [lan, cancel] = [new Lan(), new CancelSource()];
     await announce(
       lan.runtime,
@@ -166,7 +166,7 @@ describe("announcing by mDNS", () => {
     assert.equal(lan.members.size, 0);
   });
 
-  it("uses the interface of the agent's address", () => {
+  it("mDNS interfacesFor picks the network interface that has the agent's address", () => {
     const names = (host: string): string =>
       interfacesFor(configHost({}, ["10.0.0.1", "fd00::1"]), { host, port: 1 })
         .map(({ name }) => name)

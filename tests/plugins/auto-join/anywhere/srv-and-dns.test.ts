@@ -42,7 +42,7 @@ const srv = (target: string, port = 81): Answer => ({ type: "SRV", name: "s.test
 const a = (name: string, data: string): Answer => ({ type: "A", name, data });
 
 describe("provider=srv", () => {
-  play("joins three agents through the DNS of another agent", (scene) =>
+  play("provider=srv joins three agents through the DNS server of another agent", (scene) =>
     threeJoin(scene, async (port) => {
       const other = await scene.agent();
       await other.local.registerService({ name: "seed", address: "127.0.0.1", port });
@@ -51,7 +51,7 @@ describe("provider=srv", () => {
   );
 
   play(
-    "joins three agents through dnsmasq",
+    "provider=srv joins three agents through dnsmasq",
     (scene) =>
       threeJoin(scene, async (port) => {
         const server = await dnsmasq(scene, [`--srv-host=_consul._tcp.test,s1.test,${port}`, "--address=/s1.test/127.0.0.1"]);
@@ -61,7 +61,7 @@ describe("provider=srv", () => {
   );
 
   play(
-    "gets a long answer over TCP, and uses 64 of its targets",
+    "provider=srv fetches a large answer over TCP and uses 64 of its targets",
     async (scene) => {
       const records = Array.from({ length: 100 }, (_, at) => [
         `--srv-host=s.test,h${at}.test,81`,
@@ -73,7 +73,7 @@ describe("provider=srv", () => {
     needsDnsmasq,
   );
 
-  play("asks the servers of /etc/resolv.conf, with its search domains", async (scene) => {
+  play("provider=srv uses the name servers and search domains of /etc/resolv.conf", async (scene) => {
     const known = { answers: [srv("h.test")], additionals: [a("h.test", "10.0.0.1")] };
     const { at } = await scripted(scene, ({ questions }) => [questions?.[0]?.name === "s.test" ? known : { flags: 3 }]);
     const host = { ...runtime.host, readFile: async () => utf8("nameserver 10.0.0.53\nsearch other test") };
@@ -86,7 +86,7 @@ describe("provider=srv", () => {
     assert.deepEqual(await openSource("provider=srv name=s", [], context).find(new AbortController().signal), ["10.0.0.1:81"]);
   });
 
-  play("ignores forged replies, stray addresses and impossible targets", async (scene) => {
+  play("provider=srv ignores forged replies, unrelated A records and invalid targets", async (scene) => {
     const { entry } = await scripted(scene, ({ id = 0 }) => [
       { id: id ^ 1, answers: [srv("forged.test")] },
       { questions: [{ name: "x.test", type: "SRV" }], answers: [srv("forged.test")] },
@@ -98,7 +98,7 @@ describe("provider=srv", () => {
     assert.deepEqual(await find(entry), ["10.0.0.1:81", "elsewhere.example:81"]);
   });
 
-  play("names the server that fails, or does not know the name", async (scene) => {
+  play("provider=srv names the DNS server in SERVFAIL and NXDOMAIN errors", async (scene) => {
     await assert.rejects(
       find((await scripted(scene, () => [{ flags: 2 }])).entry),
       /s.test on 127.0.0.1:\d+: server misbehaving/,
@@ -106,7 +106,7 @@ describe("provider=srv", () => {
     await assert.rejects(find((await scripted(scene, () => [{ flags: 3 }])).entry), /s.test on 127.0.0.1:\d+: no such host/);
   });
 
-  it("names a wrong key", async () => {
+  it("provider=srv names the option that is missing or invalid", async () => {
     await assert.rejects(find("provider=srv service=a"), /service and domain, or the key name/);
     await assert.rejects(find("provider=srv name=a port=65536"), /port must be/);
     await assert.rejects(find("provider=srv name=a server=udp://b"), /server must be/);
@@ -114,12 +114,12 @@ describe("provider=srv", () => {
 });
 
 describe("provider=dns", () => {
-  play("joins three agents through the machine's resolver", (scene) =>
+  play("provider=dns joins three agents through the system resolver", (scene) =>
     threeJoin(scene, async (port) => `provider=dns name=localhost port=${port}`),
   );
 
   play(
-    "follows an alias to addresses of both families",
+    "provider=dns resolves A and AAAA records and follows a CNAME",
     async (scene) => {
       const server = await dnsmasq(scene, [
         "--host-record=a.test,10.0.0.1",

@@ -59,12 +59,12 @@ for (const [name, { entry, api, throttled, answering }] of Object.entries(clouds
     };
     let requests = 0;
     itGives(
-      "reads all pages, though each is throttled once",
+      `${name} auto-join reads all pages when each is throttled once`,
       entry,
       answering((asked) => (requests++ % 2 === 0 ? throttled() : api(asked))),
     );
 
-    it("gives up after four attempts, with exponential backoff", async () => {
+    it(`${name} auto-join gives up after four throttled attempts with exponential backoff`, async () => {
       const pauses: number[] = [];
       await assert.rejects(discover(entry, { ...answering(throttled), pauses }), new RegExp(`status ${throttled().status}`));
       assert.deepEqual(
@@ -76,26 +76,26 @@ for (const [name, { entry, api, throttled, answering }] of Object.entries(clouds
     const expired: Api = ({ headers }) =>
       new Response(`${headers["x-amz-security-token"] ?? headers.authorization} has expired`, { status: 401 });
     itGives(
-      "reports credentials that expire midway, and hides them",
+      `${name} auto-join reports credentials that expire between requests, and redacts them`,
       entry,
       fromSecondRequest(expired),
       /401 \(check the credentials.*: (Bearer )?hidden has expired$/,
     );
     const cut: Api = async (asked) => new Response((await (await api(asked)).text()).slice(0, -9));
     itGives(
-      "returns no part of a list that breaks off",
+      `${name} auto-join fails instead of returning a partial list when a response is truncated`,
       entry,
       fromSecondRequest(cut),
       /the answer of https:\S+ is not (JSON|the XML)/,
     );
     itGives(
-      "follows no redirect",
+      `${name} auto-join does not follow a redirect`,
       entry,
       answering(() => Response.redirect("https://evil.example/", 307)),
       /status 307/,
     );
 
-    it("names the server that answers nonsense", async () => {
+    it(`${name} auto-join names the server that returns a malformed response`, async () => {
       for (const body of ["", "null", '{"items":7,"value":{}}', "<html>Log in</html>"])
         await assert.rejects(
           discover(
@@ -107,96 +107,96 @@ for (const [name, { entry, api, throttled, answering }] of Object.entries(clouds
     });
   });
 
-describe("a provider", () => {
+describe("cloud auto-join with a faulty API", () => {
   const { entry, answering } = clouds.k8s;
   const sending = (value: () => unknown) => answering(() => Response.json(value()));
   const odd = [null, 1, [], { status: [] }, { status: { phase: "Running", conditions: {}, podIP: {} } }];
   let page = 0;
   itGives(
-    "passes over items of the wrong shape",
+    "cloud auto-join skips malformed list items",
     entry,
     sending(() => ({ items: [...odd, pod("10.0.0.1")] })),
     "10.0.0.1",
   );
   itGives(
-    "ends a page that leads to itself",
+    "cloud auto-join fails when pagination repeats the same page",
     entry,
     sending(() => ({ items: [], metadata: { continue: "x" } })),
     /repeats the same page/,
   );
   itGives(
-    "ends endless pages",
+    "cloud auto-join fails after 200 pages",
     entry,
     sending(() => ({ items: [], metadata: { continue: `${page++}` } })),
     /more than 200 pages/,
   );
   itGives(
-    "refuses a page with too many items",
+    "cloud auto-join rejects a page with more than 10,000 items",
     entry,
     sending(() => ({ items: Array(10_001).fill(0) })),
     /more than 10000 items/,
   );
   itGives(
-    "refuses a page with too many values",
+    "cloud auto-join rejects a page with too many JSON values",
     entry,
     sending(() => Array(510_000).fill(0)),
     /too many values/,
   );
   itGives(
-    "refuses a page with too many bytes",
+    "cloud auto-join rejects a page above 16 MiB",
     entry,
     answering(() => new Response(new Uint8Array(2 ** 24 + 1))),
     /longer than/,
   );
   itGives(
-    "refuses a long page that breaks off",
+    "cloud auto-join rejects a large page of truncated JSON",
     entry,
     answering(() => new Response(`{"items":[${" ".repeat(70_000)}`)),
     /not JSON/,
   );
   itGives(
-    "refuses a huge value",
+    "cloud auto-join rejects an oversized JSON string",
     entry,
     sending(() => ["a".repeat(600_000)]),
     /has a value of more than/,
   );
   itGives(
-    "refuses deep nesting",
+    "cloud auto-join rejects JSON nested more than 100 levels deep",
     entry,
     answering(() => new Response("[".repeat(70_000))),
     /more than 100 levels/,
   );
   const hugeText = clouds.ec2.answering(() => xmlAnswer({ DescribeInstancesResponse: "a".repeat(100_000) }));
-  itGives("refuses a huge text in XML", clouds.ec2.entry, hugeText, /is not the XML/);
+  itGives("cloud auto-join rejects an oversized XML text node", clouds.ec2.entry, hugeText, /is not the XML/);
   const entities = '<!DOCTYPE a [<!ENTITY e "x">]><DescribeInstancesResponse>&e;</DescribeInstancesResponse>';
   itGives(
-    "expands no entity",
+    "cloud auto-join rejects XML that declares an entity",
     clouds.ec2.entry,
     clouds.ec2.answering(() => new Response(entities)),
     /is not the XML/,
   );
   itGives(
-    "does not quote a token with a line break",
+    "cloud auto-join rejects a token with a line break as an invalid header value",
     "hetzner",
     { apis, env: { HCLOUD_TOKEN: "se\ncret" } },
     /field value for key/,
   );
 
-  it("follows no link to another server", async () => {
+  it("cloud auto-join does not follow a pagination link to another server", async () => {
     const next = "https://evil.example/2";
     const lying = () => Response.json({ value: [], nextLink: next, droplets: [], links: { pages: { next } } });
     for (const one of [clouds.azure, clouds.digitalocean])
       await assert.rejects(discover(one.entry, one.answering(lying)), /links to another server/);
   });
 
-  it("uses a renewed token at the next attempt", async () => {
+  it("provider=k8s rereads its token file on the next attempt", async () => {
     const files = { "/me/.kube/config": kubeconfig({ server: "https://k8s.example" }, { tokenFile: "/token" }), "/token": "old" };
     await assert.rejects(discover(entry, { apis, files }), /401.*Unauthorized/);
     files["/token"] = validToken;
     assert.equal(await discover(entry, { apis, files }), allServers);
   });
 
-  it("waits as Retry-After says, but not for an hour", async () => {
+  it("cloud auto-join honours a Retry-After of seconds, but not one of an hour", async () => {
     const [waits, pauses] = [["3", "3600"], [] as number[]];
     const busy = answering(() => new Response("", { status: 429, headers: { "retry-after": waits.shift() as string } }));
     await assert.rejects(discover(entry, { ...busy, pauses }), /status 429/);
@@ -204,14 +204,14 @@ describe("a provider", () => {
   });
 });
 
-describe("a provider's request", () => {
+describe("HTTP helpers of auto-join providers", () => {
   const url = "https://a.example/";
   const callerOf = (api: Api, signal = new AbortController().signal) => ({
     runtime: { ...runtime, httpClient: clientOf({ apis: { "https://a.example": api, "https://b.example": api } }) },
     signal,
   });
 
-  it("takes its headers along a redirect only within the origin", async () => {
+  it("auto-join fetchText forwards headers on a redirect only within the same origin", async () => {
     const via = (location: string) => {
       const api: Api = (asked) =>
         asked.url.pathname === "/"
@@ -224,13 +224,13 @@ describe("a provider's request", () => {
     await assert.rejects(via("/"), /status 302/);
   });
 
-  it("ends when it is cancelled, and does not quote its query", async () => {
+  it("auto-join fetchText fails when cancelled and omits the query string from the error", async () => {
     const stopping = new AbortController();
     const hanging: Api = () => new Promise(() => stopping.abort());
     await assert.rejects(fetchText(callerOf(hanging, stopping.signal), { url: `${url}?key=mine` }), /\/": context canceled/);
   });
 
-  it("lets other work run while it reads long JSON", async () => {
+  it("auto-join fetchJson yields to the event loop while parsing a large response", async () => {
     const pods = Array.from({ length: 1000 }, (_, at) => pod(`é${at}€`));
     const caller = callerOf(() => Response.json(pods));
     let [now, turns] = [0, 0];
@@ -243,7 +243,7 @@ describe("a provider's request", () => {
     assert.ok(turns > 10);
   });
 
-  it("can pause within long XML", async () => {
+  it("auto-join parseXml yields repeatedly while parsing a large document", async () => {
     const xml = await xmlAnswer({ all: Array.from({ length: 500 }, () => instance(1)) }).text();
     assert.ok([...parseXml(utf8(xml))].length > 10);
   });

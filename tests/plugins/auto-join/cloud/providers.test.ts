@@ -10,20 +10,45 @@ import { smallApis } from "./small-clouds.ts";
 
 const metadata = "http://169.254.169.254";
 
-describe("aws selects", () => {
+describe("provider=aws address selection", () => {
   const [apis, entry] = [awsApis, `aws region=eu-west-1 ${readerKeys} tag_key=role`];
   const servers = `${entry} tag_value=server`;
-  itGives("public addresses", `${servers} addr_type=public_v4`, { apis }, "192.0.2.1 192.0.2.3");
-  itGives("IPv6 addresses", `${servers} addr_type=public_v6`, { apis }, "2001:db8::1 2001:db8::2 2001:db8::3");
-  itGives("by a value that needs escapes", `${entry} tag_value="a&b +é"`, { apis }, "10.0.0.8");
-  itGives("nothing by an unknown value", `${entry} tag_value=none`, { apis }, /found no addresses/);
-  itGives("tasks of one cluster", `${servers} service=ecs ecs_cluster=a`, { apis }, "10.0.0.1 10.0.0.2");
-  itGives("tasks of one family", `${servers} service=ecs ecs_family=consul`, { apis }, "10.0.0.1 10.0.0.3");
-  itGives("a given endpoint", `${servers} endpoint=vpce.example`, { apis: { "https://vpce.example": ec2 } });
-  itGives("no host by a forged region", servers.replace("eu-west-1", "evil.example/"), { apis }, /is no region/);
+  itGives(
+    "provider=aws returns public IPv4 addresses with addr_type=public_v4",
+    `${servers} addr_type=public_v4`,
+    { apis },
+    "192.0.2.1 192.0.2.3",
+  );
+  itGives(
+    "provider=aws returns IPv6 addresses with addr_type=public_v6",
+    `${servers} addr_type=public_v6`,
+    { apis },
+    "2001:db8::1 2001:db8::2 2001:db8::3",
+  );
+  itGives("provider=aws filters by a tag_value that needs URL escaping", `${entry} tag_value="a&b +é"`, { apis }, "10.0.0.8");
+  itGives(
+    "provider=aws reports that no address was found for an unknown tag_value",
+    `${entry} tag_value=none`,
+    { apis },
+    /found no addresses/,
+  );
+  itGives("provider=aws filters ECS tasks by ecs_cluster", `${servers} service=ecs ecs_cluster=a`, { apis }, "10.0.0.1 10.0.0.2");
+  itGives(
+    "provider=aws filters ECS tasks by ecs_family",
+    `${servers} service=ecs ecs_family=consul`,
+    { apis },
+    "10.0.0.1 10.0.0.3",
+  );
+  itGives("provider=aws uses a custom endpoint", `${servers} endpoint=vpce.example`, { apis: { "https://vpce.example": ec2 } });
+  itGives(
+    "provider=aws rejects a region that would change the API host",
+    servers.replace("eu-west-1", "evil.example/"),
+    { apis },
+    /is no region/,
+  );
 });
 
-describe("aws, looking for credentials,", () => {
+describe("provider=aws credentials", () => {
   const [apis, bare] = [awsApis, "aws tag_key=role tag_value=server"];
   const entry = `${bare} region=eu-west-1`;
   const variables = (id: string) => ({ AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: `secret/${id}` });
@@ -38,35 +63,85 @@ describe("aws, looking for credentials,", () => {
   const identity = { AWS_WEB_IDENTITY_TOKEN_FILE: "/jwt", AWS_ROLE_ARN: "arn:reader" };
   const onInstance = (version: 1 | 2) => ({ apis: { ...apis, [metadata]: imds(version) } });
 
-  itGives("prefers the entry to the environment", `${entry} ${readerKeys}`, { apis, env: variables("GUEST") });
-  itGives("prefers the environment to files", bare, { apis, files, env: { ...variables("READER"), AWS_REGION: "eu-west-1" } });
-  itGives("prefers files to the instance", entry, { ...onInstance(2), files }, /UnauthorizedOperation/);
-  itGives("is refused with a wrong secret", `${entry} ${readerKeys}x`, { apis }, /SignatureDoesNotMatch/);
-  itGives("refuses half a key", `${entry} access_key_id=READER`, onInstance(2), /set both/);
-  itGives("reads a named profile", entry, { apis, files, env: { AWS_PROFILE: "a.b" } });
-  itGives("names a missing profile", entry, { apis, files, env: { AWS_PROFILE: "z" } }, /no profile z/);
-  itGives("assumes a role by another profile", bare, profile(`${role}source_profile=default\nregion=eu-west-1`));
-  itGives("assumes a role by the instance", entry, {
+  itGives("provider=aws prefers credentials in the join entry to those in the environment", `${entry} ${readerKeys}`, {
+    apis,
+    env: variables("GUEST"),
+  });
+  itGives("provider=aws prefers credentials in the environment to the credentials file", bare, {
+    apis,
+    files,
+    env: { ...variables("READER"), AWS_REGION: "eu-west-1" },
+  });
+  itGives(
+    "provider=aws prefers the credentials file to the instance role",
+    entry,
+    { ...onInstance(2), files },
+    /UnauthorizedOperation/,
+  );
+  itGives(
+    "provider=aws reports SignatureDoesNotMatch for a wrong secret key",
+    `${entry} ${readerKeys}x`,
+    { apis },
+    /SignatureDoesNotMatch/,
+  );
+  itGives("provider=aws rejects access_key_id without a secret key", `${entry} access_key_id=READER`, onInstance(2), /set both/);
+  itGives("provider=aws reads the profile named by AWS_PROFILE", entry, { apis, files, env: { AWS_PROFILE: "a.b" } });
+  itGives("provider=aws reports a missing profile by name", entry, { apis, files, env: { AWS_PROFILE: "z" } }, /no profile z/);
+  itGives(
+    "provider=aws assumes a role with the credentials of source_profile",
+    bare,
+    profile(`${role}source_profile=default\nregion=eu-west-1`),
+  );
+  itGives("provider=aws assumes a role with credential_source=Ec2InstanceMetadata", entry, {
     ...profile(`${role}credential_source=Ec2InstanceMetadata`),
     ...onInstance(2),
   });
-  itGives("ends a circle of profiles", entry, profile("source_profile=q\n[profile q]\nsource_profile=p"), /more than 8 profiles/);
-  itGives("runs a credential_process", entry, profile(`credential_process = echo '${JSON.stringify(temporary)}'`));
-  itGives("says that it has no single sign-on", entry, profile("sso_account_id=1"), /export-credentials/);
-  itGives("trades a web identity", entry, { apis, files, env: identity });
-  itGives("reports an expired web identity", entry, { apis, files: { "/jwt": "old" }, env: identity }, /sts.*ExpiredToken/);
-  itGives("takes role and region from IMDSv2", bare, { ...onInstance(2), env: { AWS_REGION: "us-east-1" } });
-  itGives("falls back to IMDSv1", bare, onInstance(1));
-  itGives("avoids IMDSv1 if told", entry, { ...onInstance(1), env: { AWS_EC2_METADATA_V1_DISABLED: "true" } }, /token.*404/);
-  itGives("avoids IMDS if told", entry, { ...onInstance(2), env: { AWS_EC2_METADATA_DISABLED: "true" } }, /found no credentials/);
-  itGives("asks for a region outside AWS", bare, { apis }, /Set region/);
-  itGives("works with IPv6 alone", bare, {
+  itGives(
+    "provider=aws rejects a source_profile cycle",
+    entry,
+    profile("source_profile=q\n[profile q]\nsource_profile=p"),
+    /more than 8 profiles/,
+  );
+  itGives(
+    "provider=aws runs a profile's credential_process",
+    entry,
+    profile(`credential_process = echo '${JSON.stringify(temporary)}'`),
+  );
+  itGives(
+    "provider=aws rejects an SSO profile and suggests export-credentials",
+    entry,
+    profile("sso_account_id=1"),
+    /export-credentials/,
+  );
+  itGives("provider=aws exchanges a web identity token for credentials", entry, { apis, files, env: identity });
+  itGives(
+    "provider=aws reports an expired web identity token",
+    entry,
+    { apis, files: { "/jwt": "old" }, env: identity },
+    /sts.*ExpiredToken/,
+  );
+  itGives("provider=aws takes its role and region from IMDSv2", bare, { ...onInstance(2), env: { AWS_REGION: "us-east-1" } });
+  itGives("provider=aws falls back to IMDSv1", bare, onInstance(1));
+  itGives(
+    "provider=aws does not use IMDSv1 with AWS_EC2_METADATA_V1_DISABLED",
+    entry,
+    { ...onInstance(1), env: { AWS_EC2_METADATA_V1_DISABLED: "true" } },
+    /token.*404/,
+  );
+  itGives(
+    "provider=aws does not use IMDS with AWS_EC2_METADATA_DISABLED",
+    entry,
+    { ...onInstance(2), env: { AWS_EC2_METADATA_DISABLED: "true" } },
+    /found no credentials/,
+  );
+  itGives("provider=aws requires a region outside AWS", bare, { apis }, /Set region/);
+  itGives("provider=aws supports the IPv6 metadata endpoint and the dual-stack API endpoint", bare, {
     apis: { "http://[fd00:ec2::254]": imds(2), "https://ec2.eu-west-1.api.aws": ec2 },
     env: { AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE: "IPv6", AWS_USE_DUALSTACK_ENDPOINT: "true" },
   });
 
   const ofTask: Record<string, object> = { "/v2/id": temporary, "/v4/id/task": { TaskARN: "arn:aws:ecs:eu-west-1:1:task/a/1" } };
-  itGives("takes role and region from its task", bare, {
+  itGives("provider=aws takes its role and region from the ECS task metadata", bare, {
     apis: { ...apis, "http://169.254.170.2": ({ url }) => Response.json(ofTask[url.pathname]) },
     env: { AWS_CONTAINER_CREDENTIALS_RELATIVE_URI: "/v2/id", ECS_CONTAINER_METADATA_URI_V4: "http://169.254.170.2/v4/id" },
   });
@@ -75,21 +150,26 @@ describe("aws, looking for credentials,", () => {
     env: { AWS_CONTAINER_CREDENTIALS_FULL_URI: `${origin}/v1/credentials`, AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: "/jwt" },
     files: { "/jwt": "pod.jwt" },
   });
-  itGives("asks the agent of EKS Pod Identity", entry, agentAt("http://[fd00:ec2::23]"));
-  itGives("sends that token to no other host", entry, agentAt("http://192.0.2.1"), /must use HTTPS/);
+  itGives("provider=aws gets credentials from the EKS Pod Identity agent", entry, agentAt("http://[fd00:ec2::23]"));
+  itGives(
+    "provider=aws does not send the container authorization token to another host over plain HTTP",
+    entry,
+    agentAt("http://192.0.2.1"),
+    /must use HTTPS/,
+  );
 });
 
 describe("gce", () => {
   const inside = { apis: { ...gceApis, [metadata]: googleMetadata } };
   const [entry, label] = ["gce project_name=shop tag_value=server", "label_key=stage label_value=live"];
   const outside = (tokens: Api) => ({ ...gceApis, "https://oauth2.googleapis.com": tokens });
-  itGives("selects by a label, also with IPv6 alone", `gce ${label}`, inside, "10.0.0.1 fd20::8 10.0.0.3");
-  itGives("selects by tag and label together", `${entry} ${label}`, inside, "10.0.0.1 10.0.0.3");
-  itGives("selects zones", `${entry} zone_pattern=us-west1-.*`, inside, "10.0.0.1 10.0.0.2");
-  itGives("tells that no zone matches", `${entry} zone_pattern=us`, inside, /no zone matches/);
-  itGives("refuses to select everything", "gce", inside, /set tag_value/);
-  itGives("refuses half a label", `${entry} label_key=stage`, inside, /label_key and label_value/);
-  itGives("asks for credentials outside Google", entry, {}, /Set credentials_file/);
+  itGives("provider=gce filters by label and includes IPv6-only instances", `gce ${label}`, inside, "10.0.0.1 fd20::8 10.0.0.3");
+  itGives("provider=gce filters by tag and label together", `${entry} ${label}`, inside, "10.0.0.1 10.0.0.3");
+  itGives("provider=gce filters zones by zone_pattern", `${entry} zone_pattern=us-west1-.*`, inside, "10.0.0.1 10.0.0.2");
+  itGives("provider=gce reports a zone_pattern that matches no zone", `${entry} zone_pattern=us`, inside, /no zone matches/);
+  itGives("provider=gce requires a tag or a label", "gce", inside, /set tag_value/);
+  itGives("provider=gce rejects label_key without label_value", `${entry} label_key=stage`, inside, /label_key and label_value/);
+  itGives("provider=gce requires credentials outside Google Cloud", entry, {}, /Set credentials_file/);
 
   const { file, tokens } = serviceAccount();
   const keyed = (content: string) => ({
@@ -97,13 +177,28 @@ describe("gce", () => {
     files: { "/key": content },
     env: { GOOGLE_APPLICATION_CREDENTIALS: "/key" },
   });
-  itGives("signs with a service account's key", entry, keyed(file));
-  itGives("prefers credentials_file", `${entry} credentials_file=/other`, keyed(file), /no file \/other/);
-  itGives("quotes nothing of a broken file", entry, keyed(file.slice(0, -5)), /: \/key is not JSON$/);
-  itGives("names a broken key", entry, keyed(file.replace("MII", "")), /private_key in \/key/);
-  itGives("names an unsupported type", entry, keyed('{"type":"external_account"}'), /has the type external_account/);
+  itGives("provider=gce authenticates with a service account key", entry, keyed(file));
+  itGives(
+    "provider=gce prefers credentials_file to GOOGLE_APPLICATION_CREDENTIALS",
+    `${entry} credentials_file=/other`,
+    keyed(file),
+    /no file \/other/,
+  );
+  itGives(
+    "provider=gce reports a malformed credentials file without quoting its content",
+    entry,
+    keyed(file.slice(0, -5)),
+    /: \/key is not JSON$/,
+  );
+  itGives("provider=gce reports an invalid private_key", entry, keyed(file.replace("MII", "")), /private_key in \/key/);
+  itGives(
+    "provider=gce reports an unsupported credentials type",
+    entry,
+    keyed('{"type":"external_account"}'),
+    /has the type external_account/,
+  );
   const user = { client_id: "id", client_secret: "secret", refresh_token: "1//refresh" };
-  itGives("uses gcloud's login", entry, {
+  itGives("provider=gce uses gcloud's application default credentials", entry, {
     files: { "/me/.config/gcloud/application_default_credentials.json": JSON.stringify({ type: "authorized_user", ...user }) },
     apis: outside(({ form }) => {
       assert.deepEqual(form, { grant_type: "refresh_token", ...user });
@@ -115,12 +210,25 @@ describe("gce", () => {
 describe("azure", () => {
   const [apis, entry, set] = [azureApis, "azure tag_name=role tag_value=server", "resource_group=group vm_scale_set=set"];
   const env = { ARM_SUBSCRIPTION_ID: "sub", ARM_TENANT_ID: "tenant", ARM_CLIENT_ID: "client" };
-  itGives("finds a scale set, also by IPv6", `azure ${clientKeys} ${set}`, { apis }, "10.1.0.1 10.1.0.2 fd00::2");
-  itGives("refuses a tag together with a scale set", `${entry} ${clientKeys} ${set}`, { apis }, /set either/);
-  itGives("reads ARM's variables", entry, { apis, env: { ...env, ARM_CLIENT_SECRET: "a+b/c=" } });
-  itGives("reports an expired secret", entry, { apis, env: { ...env, ARM_CLIENT_SECRET: "old" } }, /401.*AADSTS7000222/);
-  itGives("asks for credentials outside Azure", entry, { apis, env }, /found no credentials/);
-  itGives("trades a workload identity", `${entry} subscription_id=sub`, {
+  itGives(
+    "provider=azure finds the IPv4 and IPv6 addresses of a VM scale set",
+    `azure ${clientKeys} ${set}`,
+    { apis },
+    "10.1.0.1 10.1.0.2 fd00::2",
+  );
+  itGives("provider=azure rejects a tag combined with a VM scale set", `${entry} ${clientKeys} ${set}`, { apis }, /set either/);
+  itGives("provider=azure reads credentials from the ARM_* environment variables", entry, {
+    apis,
+    env: { ...env, ARM_CLIENT_SECRET: "a+b/c=" },
+  });
+  itGives(
+    "provider=azure reports an expired client secret",
+    entry,
+    { apis, env: { ...env, ARM_CLIENT_SECRET: "old" } },
+    /401.*AADSTS7000222/,
+  );
+  itGives("provider=azure requires credentials outside Azure", entry, { apis, env }, /found no credentials/);
+  itGives("provider=azure authenticates with a workload identity token", `${entry} subscription_id=sub`, {
     apis,
     env: { AZURE_TENANT_ID: "tenant", AZURE_CLIENT_ID: "client", AZURE_FEDERATED_TOKEN_FILE: "/jwt" },
     files: { "/jwt": "pod.jwt" },
@@ -132,11 +240,11 @@ describe("azure", () => {
       assert.deepEqual(query, { "api-version": version, resource: "https://management.azure.com/", client_id: "client" });
       return tokenAnswer();
     };
-  itGives("uses a machine's managed identity", entry, {
+  itGives("provider=azure uses a virtual machine's managed identity", entry, {
     env,
     apis: { ...apis, [metadata]: identity("/metadata/identity/oauth2/token", "2018-02-01", "metadata", "true") },
   });
-  itGives("uses an app's managed identity", entry, {
+  itGives("provider=azure uses an app's managed identity through IDENTITY_ENDPOINT", entry, {
     env: { ...env, IDENTITY_ENDPOINT: "http://169.254.129.2/msi/token", IDENTITY_HEADER: "proof" },
     apis: { ...apis, "http://169.254.129.2": identity("/msi/token", "2019-08-01", "x-identity-header", "proof") },
   });
@@ -144,21 +252,21 @@ describe("azure", () => {
 
 describe("digitalocean", () => {
   const setting = { apis: smallApis, env: { DIGITALOCEAN_TOKEN: validToken } };
-  itGives("selects a region", "digitalocean tag_name=server region=fra1", setting, "10.0.0.1 10.0.0.3");
-  itGives("asks for a token", "digitalocean", {}, /set api_token/);
+  itGives("provider=digitalocean filters by region", "digitalocean tag_name=server region=fra1", setting, "10.0.0.1 10.0.0.3");
+  itGives("provider=digitalocean requires an API token", "digitalocean", {}, /set api_token/);
 });
 
 describe("hetzner", () => {
   const [setting, entry] = [{ apis: smallApis, env: { HCLOUD_TOKEN: validToken } }, 'hetzner label_selector="role=server"'];
-  itGives("selects a location", `${entry} location=fsn1`, setting, "10.0.0.1 10.0.0.3");
-  itGives("leaves out blocked addresses", `${entry} address_type=public_v4`, setting, "192.0.2.1");
+  itGives("provider=hetzner filters by location", `${entry} location=fsn1`, setting, "10.0.0.1 10.0.0.3");
+  itGives("provider=hetzner skips blocked public addresses", `${entry} address_type=public_v4`, setting, "192.0.2.1");
   itGives(
-    "takes the first address of an IPv6 network",
+    "provider=hetzner uses the first address of a server's IPv6 network",
     `${entry} address_type=public_v6`,
     setting,
     "2001:db8:1::1 2001:db8:3::1",
   );
-  itGives("asks for a token", entry, {}, /set api_token/);
+  itGives("provider=hetzner requires an API token", entry, {}, /set api_token/);
 });
 
 const consulPods = 'k8s label_selector="app=consul"';
@@ -171,39 +279,59 @@ describe("k8s", () => {
   const configured = (config: string, others: StringMap = {}) => ({ apis, files: { "/me/.kube/config": config, ...others } });
   const user = (fields: object, others?: StringMap) => configured(kubeconfig({ server }, fields), others);
   const inside = { apis, files: inPod("ca"), env: { KUBERNETES_SERVICE_HOST: "fd00::10", KUBERNETES_SERVICE_PORT: "443" } };
-  itGives("takes ports from the annotation", "k8s namespace=ports", inside, "[fd00::1]:8301 10.1.0.2:7000");
-  itGives("takes the host's address and port", "k8s namespace=ports host_network=true", inside, "192.0.2.1:9301 192.0.2.1:7000");
-  itGives("selects by a field", 'k8s field_selector="metadata.name=10.0.0.9"', inside, "10.0.0.9");
-  itGives("refuses an unclear host_network", "k8s host_network=yes", inside, /true or false/);
-  itGives("insists on a given kubeconfig", "k8s kubeconfig=/none", inside, /no file \/none/);
-  itGives("asks for a kubeconfig outside a pod", "k8s", {}, /Set kubeconfig/);
+  itGives("provider=k8s takes the port from the pod's annotation", "k8s namespace=ports", inside, "[fd00::1]:8301 10.1.0.2:7000");
   itGives(
-    "reads a token next to the kubeconfig",
+    "provider=k8s returns the host's address and port with host_network=true",
+    "k8s namespace=ports host_network=true",
+    inside,
+    "192.0.2.1:9301 192.0.2.1:7000",
+  );
+  itGives("provider=k8s filters pods by field_selector", 'k8s field_selector="metadata.name=10.0.0.9"', inside, "10.0.0.9");
+  itGives("provider=k8s rejects a host_network that is not a boolean", "k8s host_network=yes", inside, /true or false/);
+  itGives(
+    "provider=k8s fails if the given kubeconfig is missing, even inside a pod",
+    "k8s kubeconfig=/none",
+    inside,
+    /no file \/none/,
+  );
+  itGives("provider=k8s requires a kubeconfig outside a pod", "k8s", {}, /Set kubeconfig/);
+  itGives(
+    "provider=k8s resolves tokenFile relative to the kubeconfig",
     consulPods,
     user({ tokenFile: "token" }, { "/me/.kube/token": `${validToken}\n` }),
   );
   itGives(
-    "sends no token without TLS",
+    "provider=k8s sends no token without TLS",
     "k8s",
     configured(kubeconfig({ server: "http://plain.example" }, { token: validToken })),
     /401/,
   );
-  itGives("quotes nothing of a broken kubeconfig", "k8s", configured("a: 1\ntoken: secret: x"), /config is not YAML, at line 2$/);
-  itGives("names a missing context", "k8s", configured("current-context: gone"), /no context "gone"/);
-  itGives("names an unsupported login", "k8s", user({ "auth-provider": { name: "oidc" } }), /"auth-provider" in/);
-  itGives("merges the files of KUBECONFIG", consulPods, {
+  itGives(
+    "provider=k8s reports a malformed kubeconfig without quoting its content",
+    "k8s",
+    configured("a: 1\ntoken: secret: x"),
+    /config is not YAML, at line 2$/,
+  );
+  itGives("provider=k8s reports a missing kubeconfig context", "k8s", configured("current-context: gone"), /no context "gone"/);
+  itGives(
+    "provider=k8s reports auth-provider in a kubeconfig as unsupported",
+    "k8s",
+    user({ "auth-provider": { name: "oidc" } }),
+    /"auth-provider" in/,
+  );
+  itGives("provider=k8s merges the files listed in KUBECONFIG", consulPods, {
     ...user({ token: "old" }, { "/empty": "", "/first": `users: [{ name: me, user: { token: ${validToken} } }]` }),
     env: { KUBECONFIG: "/none:/empty:/first:/me/.kube/config" },
   });
   const env = [{ name: "ANSWER", value: JSON.stringify({ status: { token: validToken } }) }];
   const program = (line: string) => user({ exec: { command: "sh", args: ["-c", line], env } });
   itGives(
-    "runs a credential plugin",
+    "provider=k8s runs an exec credential plugin",
     consulPods,
     program('echo $KUBERNETES_EXEC_INFO | grep ExecCredential >&2 && echo "$ANSWER"'),
   );
   itGives(
-    "quotes only a plugin's errors",
+    "provider=k8s quotes only the standard error of a failed credential plugin",
     "k8s",
     program("echo secret; echo log in >&2; exit 3"),
     /sh ended with code 3: log in$/,
@@ -211,7 +339,7 @@ describe("k8s", () => {
 });
 
 describe("k8s over TLS", () => {
-  it("trusts only the pod's CA", async () => {
+  it("provider=k8s in a pod trusts only the service account's CA", async () => {
     const act = async (port: number) => {
       const env = { KUBERNETES_SERVICE_HOST: "127.0.0.1", KUBERNETES_SERVICE_PORT: String(port) };
       assert.equal(await discover(consulPods, { env, files: inPod("ca") }), allServers);
@@ -220,7 +348,7 @@ describe("k8s over TLS", () => {
     await serving(kubernetes, act, serverTls);
   });
 
-  it("shows the kubeconfig's certificate, and verifies the server as told", async () => {
+  it("provider=k8s uses the kubeconfig's client certificate and TLS verification settings", async () => {
     const trust = { "certificate-authority-data": btoa(pem("ca")) };
     const certified = { "client-certificate-data": btoa(pem("client")), "client-key": "/key" };
     const act = async (port: number) => {
